@@ -19,8 +19,8 @@ public sealed partial class RocksDisk : IStateDisk
 
     /// <summary>Deletes the databases that killed processes have left in the folder.</summary>
     /// <param name="folder">
-    /// Gets a folder for each store that needs one. Several processes may share it. Null for one in the system's
-    /// temporary folder.
+    /// The parent of the database folders, one for each store that needs the disk. Several processes may share it.
+    /// Null to use a subfolder of the system's temporary folder.
     /// </param>
     public RocksDisk(string? folder = null)
     {
@@ -39,6 +39,7 @@ public sealed partial class RocksDisk : IStateDisk
     /// <inheritdoc/>
     public string? Folder { get; }
 
+    /// <summary>Matches the process id and the GUID at the end of a database folder's name.</summary>
     [GeneratedRegex(@"-\d+-[0-9a-f]{32}$")]
     private static partial Regex DatabaseFolderPattern { get; }
 
@@ -76,7 +77,7 @@ public sealed partial class RocksDisk : IStateDisk
             return;
         }
 
-        // RocksDB leaves a table file that it has not ingested yet.
+        // Destroying the database does not delete a table file that was written but not yet ingested.
         DeleteFolder(path);
     }
 
@@ -88,7 +89,7 @@ public sealed partial class RocksDisk : IStateDisk
         }
         catch (DirectoryNotFoundException)
         {
-            // Keep has moved the folder, or RocksDB or another process has deleted it as abandoned.
+            // Map.Keep has moved the folder, or RocksDB or another process has deleted it as abandoned.
         }
     }
 
@@ -129,7 +130,7 @@ public sealed partial class RocksDisk : IStateDisk
         private readonly WriteOptions _writeWithoutWal = new WriteOptions().DisableWal(1);
         private bool _isClosed;
 
-        /// <param name="savedPath">The files to continue with; null for none.</param>
+        /// <param name="savedPath">The folder of a saved database to reopen; null to create an empty one.</param>
         public Map(string path, string? savedPath)
         {
             _path = path;
@@ -221,6 +222,7 @@ public sealed partial class RocksDisk : IStateDisk
         public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) =>
             ScanRange(to, from, isReverse: true);
 
+        /// <summary>Flushes and closes the database, and moves it to a folder from which it can be reopened.</summary>
         public void Keep(string path)
         {
             _database.Flush(new FlushOptions().SetWaitForFlush(true));
@@ -234,7 +236,7 @@ public sealed partial class RocksDisk : IStateDisk
             DeleteFolder(_path);
         }
 
-        /// <param name="write">Must not keep the arrays.</param>
+        /// <param name="write">Must not use the key and value arrays after it returns.</param>
         private static void ForEachChange(
             IEnumerable<KeyValuePair<byte[], byte[]?>> changes, Action<byte[], byte[]?> write)
         {

@@ -6,7 +6,7 @@ using Milena.Client;
 namespace Milena.Streams.Hosting;
 
 /// <summary>
-/// Ties one application to the host: it begins with the host, ends with it, and fails as a background service does.
+/// Runs one streams application as a background service, which starts and stops with the host.
 /// </summary>
 /// <remarks>
 /// Other services may get the application before the host starts. It does nothing until then, so earlier services can

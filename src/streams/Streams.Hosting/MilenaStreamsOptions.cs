@@ -4,8 +4,8 @@ namespace Milena.Streams.Hosting;
 /// The settings of a hosted application, for <c>services.Configure&lt;MilenaStreamsOptions&gt;(applicationId, …)</c>.
 /// </summary>
 /// <remarks>
-/// They begin as <c>AddMilenaStreams</c> says; changes come on top, whatever the order of the calls. They are read
-/// once, and checked when the host starts.
+/// <c>AddMilenaStreams</c> sets the initial values. <c>Configure</c> calls override them, even if they are registered
+/// first. The options are read once, and validated when the host starts.
 /// </remarks>
 public sealed class MilenaStreamsOptions
 {
@@ -13,8 +13,8 @@ public sealed class MilenaStreamsOptions
     public StreamsOptions Streams { get; set; } = new();
 
     /// <summary>
-    /// The formats of keys and values for which the topology names none; null for those of the client, or else plain
-    /// JSON.
+    /// The serdes to use where the topology specifies none. If null, the client's default serdes are used, or plain
+    /// JSON if the client has none.
     /// </summary>
     public SerdeSource? Serdes { get; set; }
 

@@ -3,12 +3,13 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Milena.Streams.Hosting;
 
-/// <summary>Tells the host's health checks what a streams application does.</summary>
+/// <summary>Adds a health check that reports the state of streams applications.</summary>
 public static class StreamsHealth
 {
     /// <summary>
-    /// Healthy while the application processes records. Degraded while it starts, restores state, restarts a thread or
-    /// is paused, and unhealthy after its end; each with the reason. The check sends no request.
+    /// Adds a check that is healthy while the application processes records; degraded while it starts, restores state,
+    /// restarts a thread or is paused; and unhealthy once it has stopped or failed. The result includes the reason.
+    /// The check sends no request.
     /// </summary>
     /// <param name="builder">The result of <c>AddHealthChecks</c>.</param>
     /// <param name="applicationId">

@@ -43,7 +43,7 @@ public static class StreamsServices
                 nameof(applicationId));
         }
 
-        // Insert it first, so that the application's own Configure calls come on top.
+        // Register the defaults first, so that the application's own Configure calls override them.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaStreamsOptions>>(
             provider => new ConfigureNamedOptions<MilenaStreamsOptions>(applicationId, options =>
             {
@@ -112,7 +112,8 @@ public static class StreamsServices
                     $"The configuration section '{(section as IConfigurationSection)?.Path}' is wrong. {e.Message}");
             }
 
-            // The binder writes back the default that it has read, which would then no longer follow ExactlyOnce.
+            // The default of CommitInterval depends on ExactlyOnce. The binder reads that default and writes it back
+            // as if the user had set it, so clear it again.
             if (section[nameof(StreamsOptions.CommitInterval)] is null)
             {
                 return options with { GivenCommitInterval = null };

@@ -10,7 +10,7 @@ namespace Milena.Streams.Testing;
 /// </summary>
 public sealed class TopologyTestDriver : IDisposable
 {
-    /// <summary>How long a call of a service may take, by the real clock.</summary>
+    /// <summary>How long to wait for an asynchronous step such as MapValuesAsync, in real time.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, Queue<WrittenRecord>> _outputByTopic = [];
@@ -22,8 +22,8 @@ public sealed class TopologyTestDriver : IDisposable
     private readonly StreamTask _globalTask;
 
     /// <summary>Opens the steps and stores of a topology. All state is in memory, and starts empty.</summary>
-    /// <param name="start">The clock's time at first; null for now.</param>
-    /// <param name="serdes">Formats for calls that name none; null for <see cref="SerdeSource.Default"/>.</param>
+    /// <param name="start">The initial time of the test clock; null for the current time.</param>
+    /// <param name="serdes">Used by calls that pass no serde; null for <see cref="SerdeSource.Default"/>.</param>
     public TopologyTestDriver(
         Topology topology, DateTimeOffset? start = null, string applicationId = "test", SerdeSource? serdes = null)
     {
@@ -33,13 +33,13 @@ public sealed class TopologyTestDriver : IDisposable
         var errors = new ErrorHandling(failed => OnUnreadable(failed), _ => ErrorResponse.Fail, _ => { });
         var dropped = new DroppedRecords(NullLogger.Instance);
         var globalContext = new TaskContext(
-            applicationId, new TaskId(-1, 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
-        var globalNodes = subtopologies.Where(part => part.IsGlobal).SelectMany(part => part.Nodes);
+            applicationId, new TaskId(Subtopology: -1, Partition: 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
+        var globalNodes = subtopologies.Where(subtopology => subtopology.IsGlobal).SelectMany(subtopology => subtopology.Nodes);
         _globalTask = new StreamTask(topology, globalNodes, globalContext, errors);
 
         var globalStores = _globalTask.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value);
         var context = new TaskContext(applicationId, new TaskId(0, 0), _output, _clock, globalStores, dropped);
-        var taskNodes = subtopologies.Where(part => !part.IsGlobal).SelectMany(part => part.Nodes);
+        var taskNodes = subtopologies.Where(subtopology => !subtopology.IsGlobal).SelectMany(subtopology => subtopology.Nodes);
         _task = new StreamTask(topology, taskNodes, context, errors);
 
         var names = topology.CreateTopicNames(applicationId);
@@ -127,8 +127,8 @@ public sealed class TopologyTestDriver : IDisposable
         return records;
     }
 
-    /// <summary>Moves the clock, and calls what is scheduled by it.</summary>
-    /// <exception cref="StreamsException">A record that an action has made cannot be processed.</exception>
+    /// <summary>Advances the test clock, and runs the scheduled actions that have become due.</summary>
+    /// <exception cref="StreamsException">A record emitted by a scheduled action cannot be processed.</exception>
     public void Advance(TimeSpan time)
     {
         _clock.Advance(time);
@@ -137,17 +137,17 @@ public sealed class TopologyTestDriver : IDisposable
     }
 
     /// <summary>A table's store, by the name that it was given.</summary>
-    /// <exception cref="StreamsException">There is none, or it has other types.</exception>
+    /// <exception cref="StreamsException">The store does not exist, or has different types.</exception>
     public IKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(string name) =>
         _task.Context.Store<KeyValueStore<TKey, TValue>>(name);
 
     /// <summary>The store of a table with windows, by the name that it was given.</summary>
-    /// <exception cref="StreamsException">There is none, or it has other types.</exception>
+    /// <exception cref="StreamsException">The store does not exist, or has different types.</exception>
     public IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(string name) =>
         _task.Context.Store<WindowStore<TKey, TValue>>(name);
 
     /// <summary>The store of a table with sessions, by the name that it was given.</summary>
-    /// <exception cref="StreamsException">There is none, or it has other types.</exception>
+    /// <exception cref="StreamsException">The store does not exist, or has different types.</exception>
     public IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(string name) =>
         _task.Context.Store<SessionStore<TKey, TValue>>(name);
 
@@ -178,6 +178,7 @@ public sealed class TopologyTestDriver : IDisposable
                 }
             }
 
+            // Bring the global stores up to date before the regular task reads them.
             while (_globalTask.Process())
             {
             }

@@ -70,7 +70,7 @@ public readonly struct Record<TKey, TValue>
         new(MaybeKey, value, timestampMs, Headers);
 }
 
-/// <summary>A value, or none: the null of Kafka, also for types that have no null.</summary>
+/// <summary>An optional value. It represents a null key or value of Kafka, even for value types.</summary>
 internal readonly struct Maybe<T>(T value)
 {
     public readonly T Value = value;

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>A topology that cannot work, or a record that stopped its task.</summary>
+/// <summary>Thrown when a topology is invalid, or when a record causes its task to fail.</summary>
 public class StreamsException(string message, Exception? inner = null) : Exception(message, inner)
 {
     /// <summary>Whether the content of a record caused the failure.</summary>

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>How a stream calls a service.</summary>
+/// <summary>Concurrency and retry options for asynchronous steps such as <c>MapValuesAsync</c>.</summary>
 public sealed record AsyncCalls
 {
     /// <summary>How many calls run at once in each task.</summary>

@@ -5,6 +5,7 @@ namespace Milena.Streams;
 /// </summary>
 public sealed class BranchedKStream<TKey, TValue>
 {
+    /// <summary>The predicate of each branch, in order. The default branch has null.</summary>
     private readonly List<Func<TKey, TValue, bool>?> _conditions;
     private readonly Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> _addBranch;
 
@@ -15,7 +16,7 @@ public sealed class BranchedKStream<TKey, TValue>
         _addBranch = add;
     }
 
-    /// <summary>Takes the records that no branch before has taken and for which the condition holds.</summary>
+    /// <summary>Adds a branch for the records that match the predicate and no earlier branch.</summary>
     /// <param name="name">The suffix of the step's name.</param>
     /// <exception cref="InvalidOperationException">The default branch was added before.</exception>
     public BranchedKStream<TKey, TValue> Branch(
@@ -30,7 +31,7 @@ public sealed class BranchedKStream<TKey, TValue>
         return this;
     }
 
-    /// <summary>Takes all records that are left.</summary>
+    /// <summary>Adds the last branch, for the records that match no other branch.</summary>
     public void Default(out KStream<TKey, TValue> branch, string? name = null) =>
         branch = _addBranch(name ?? "0", null);
 }

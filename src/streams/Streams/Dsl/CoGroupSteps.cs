@@ -8,6 +8,7 @@ internal abstract class CoGroupMember<TKey, TResult>
 {
     public abstract ISerde<TKey> Keys { get; }
 
+    /// <summary>Repartitions the stream if needed, and returns the node that provides its grouped records.</summary>
     public abstract (NodeDefinition Node, ImmutableHashSet<string> Sources) Connect(string store);
 
     public abstract Func<Node> CreateStep(ICoGroupSteps<TKey, TResult> steps);
@@ -45,9 +46,9 @@ internal sealed class WindowedCoGroupSteps<TKey, TResult>(
     public Node Create<TValue>(Func<TKey, TValue, TResult, TResult> add) =>
         windows.CreateStep(
             new WindowedAggregation<TKey, TValue, TResult>(
-                view, store, EmitStrategy.OnWindowUpdate, (key, value, before) =>
+                view, store, EmitStrategy.OnWindowUpdate, (key, value, stored) =>
                 {
-                    var old = before.Has ? before.Value : initial();
+                    var old = stored.Has ? stored.Value : initial();
                     return (add(key, value, old), Maybe.Of(old));
                 }));
 }
@@ -67,7 +68,7 @@ internal sealed class SessionCoGroupSteps<TKey, TResult>(
                 store,
                 EmitStrategy.OnWindowUpdate,
                 () => Maybe.Of(initial()),
-                (key, value, before) => add(key, value, before.Value),
-                (key, before, session) => merge(key, before.Value, session)),
+                (key, value, aggregate) => add(key, value, aggregate.Value),
+                (key, aggregate, session) => merge(key, aggregate.Value, session)),
             windows);
 }

@@ -13,7 +13,7 @@ public sealed class CoGroupedKStream<TKey, TResult>
 
     internal CoGroupedKStream(StreamsBuilder builder) => _builder = builder;
 
-    /// <summary>Takes the records of one more stream.</summary>
+    /// <summary>Adds another stream to the cogroup.</summary>
     /// <param name="add">Gets the key, the record's value, and the current aggregate.</param>
     /// <returns>This object.</returns>
     public CoGroupedKStream<TKey, TResult> CoGroup<TValue>(
@@ -40,7 +40,7 @@ public sealed class CoGroupedKStream<TKey, TResult>
             name);
     }
 
-    /// <summary>Divides the records of each key by their times.</summary>
+    /// <summary>Groups the records of each key into time windows.</summary>
     public TimeWindowedCoGroupedKStream<TKey, TResult> WindowedBy(Windows windows) => new(this, windows);
 
     /// <summary>Divides the records of each key into sessions.</summary>

@@ -3,7 +3,7 @@ namespace Milena.Streams;
 /// <content>Windows.</content>
 public sealed partial class KGroupedStream<TKey, TValue>
 {
-    /// <summary>Divides the records of each key by their times.</summary>
+    /// <summary>Groups the records of each key into time windows.</summary>
     /// <param name="emit">When results are emitted.</param>
     /// <exception cref="ArgumentException">
     /// Results are to be emitted on window close, but unlimited windows never close.

@@ -25,7 +25,7 @@ public sealed partial class KGroupedStream<TKey, TValue>
 
     private ISerde<TValue> Values => _values ?? _builder.Serdes.For<TValue>();
 
-    /// <summary>How many records each key has. Those without a value do not count.</summary>
+    /// <summary>Counts the records of each key, ignoring records without a value.</summary>
     public KTable<TKey, long> Count(Materialized<TKey, long>? store = null, string? name = null)
     {
         SkipNameIndex(store);

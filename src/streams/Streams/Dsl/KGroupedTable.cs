@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Entries of a table in groups.</summary>
+/// <summary>A table whose entries are grouped by a new key, ready to be aggregated.</summary>
 public sealed class KGroupedTable<TKey, TValue>
 {
     private readonly StreamsBuilder _builder;
@@ -68,11 +68,14 @@ public sealed class KGroupedTable<TKey, TValue>
         var sourceName = _builder.DeriveName(name, "-source", "KSTREAM-SOURCE-");
         var topic = (_name ?? storeName) + "-repartition";
         var changeSerde = new ChangeSerde<TValue>(_values);
-        _builder.Topology.AddInternalTopic(topic, null);
+        _builder.Topology.AddInternalTopic(topic, partitions: null);
         _builder.Topology.Add(
-            new SinkDefinition<TKey, Change<TValue>>(sinkName, topic, null, _keys, changeSerde, null), _node);
+            new SinkDefinition<TKey, Change<TValue>>(
+                sinkName, topic, topicOf: null, _keys, changeSerde, partitioner: null),
+            _node);
         var repartitionSource = _builder.Topology.Add(
-            new SourceDefinition<TKey, Change<TValue>>(sourceName, [topic], null, _keys, changeSerde, null));
+            new SourceDefinition<TKey, Change<TValue>>(
+                sourceName, [topic], pattern: null, _keys, changeSerde, timestamps: null));
         var view = new StoredView<TKey, TResult>(storeName);
         var node = _builder.Topology.Add(
             new ProcessorDefinition(

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <content>Calls of services.</content>
+/// <content>Asynchronous mapping, for example with requests to external services.</content>
 public sealed partial class KStream<TKey, TValue>
 {
     /// <summary>Maps each value with an asynchronous call, such as a request to a service.</summary>
@@ -52,7 +52,7 @@ public sealed partial class KStream<TKey, TValue>
         }
 
         return new KStream<TNewKey, TNewValue>(
-            _builder, AddAsyncStep(MapRecordAsync, calls, name), null, null, _sources, isRekeyed: true);
+            _builder, AddAsyncStep(MapRecordAsync, calls, name), keys: null, values: null, _sources, isRekeyed: true);
     }
 
     private NodeDefinition AddAsyncStep<TNewKey, TNewValue>(

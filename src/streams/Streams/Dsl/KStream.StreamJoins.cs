@@ -8,7 +8,7 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>The repartitioned stream that the joins of this stream share; null until a join needs it.</summary>
     private ForJoins? _sharedRepartition;
 
-    /// <summary>Pairs of records of both streams with equal keys and about the same time.</summary>
+    /// <summary>Joins the records of two streams that have equal keys and timestamps within the join window.</summary>
     /// <param name="name">The prefix for the names of the steps and repartition topics.</param>
     public KStream<TKey, TResult> Join<TOther, TResult>(
         KStream<TKey, TOther> other,
@@ -74,10 +74,10 @@ public sealed partial class KStream<TKey, TValue>
         var keys = options?.Keys ?? Keys;
         var values = options?.Values ?? Values;
         var otherValues = options?.OtherValues ?? other.Values;
-        var isLeft = kind != JoinKind.Inner;
+        var isLeftOrOuter = kind != JoinKind.Inner;
         var isOuter = kind == JoinKind.Outer;
         var hasOneStore = options is { HasOneStore: true };
-        var isInnerSelfJoin = !isLeft && ReferenceEquals(this, other);
+        var isInnerSelfJoin = !isLeftOrOuter && ReferenceEquals(this, other);
         var repartitionsEachSide = _isRekeyed && name is not null;
         var canShareStore = isInnerSelfJoin && !repartitionsEachSide;
         if (hasOneStore && !canShareStore)
@@ -89,22 +89,22 @@ public sealed partial class KStream<TKey, TValue>
 
         var leftName = name is null ? null : name + "-left";
         var rightName = name is null ? null : name + "-right";
-        var left = RepartitionForJoin(leftName, keys, values, keepsKeyless: isLeft);
-        var right = other.RepartitionForJoin(rightName, keys, otherValues, keepsKeyless: isLeft);
+        var left = RepartitionForJoin(leftName, keys, values, keepsKeyless: isLeftOrOuter);
+        var right = other.RepartitionForJoin(rightName, keys, otherValues, keepsKeyless: isLeftOrOuter);
         var sources = left._sources.Union(right._sources);
         _builder.Topology.Copartition(sources);
 
         var names = CreateJoinNames(name, options?.StoreName, kind);
-        var unmatchedStore = isLeft && !windows.EmitsEagerly ? names.UnmatchedStore : null;
-        // With one store, this side looks for partners before the record is stored, and the other side afterwards, as
-        // each does with two.
+        var unmatchedStore = isLeftOrOuter && !windows.EmitsEagerly ? names.UnmatchedStore : null;
+        // When a self-join shares one store, this side searches it before the record is stored, and the other side
+        // afterwards. Each side therefore finds the same matches as it would with two stores.
         var partnerStore = hasOneStore ? names.ThisStore : names.OtherStore;
 
         Node CreateOtherWindow() =>
             hasOneStore ? new PassThrough<TKey, TOther>() : new JoinWindow<TKey, TOther>(names.OtherStore);
 
         Node CreateThisSide() => new StreamJoinSide<TKey, TValue, TOther, TResult>(
-            partnerStore, unmatchedStore, windows, isThis: true, standsAlone: isLeft, values, otherValues, join);
+            partnerStore, unmatchedStore, windows, isThis: true, standsAlone: isLeftOrOuter, values, otherValues, join);
 
         Node CreateOtherSide() => new StreamJoinSide<TKey, TOther, TValue, TResult>(
             names.ThisStore, unmatchedStore, windows, isThis: false, standsAlone: isOuter, otherValues, values,
@@ -135,7 +135,7 @@ public sealed partial class KStream<TKey, TValue>
             topology.AddStore(JoinStores.DefineUnmatchedStore(unmatchedStore, keys, options), thisSide, otherSide);
         }
 
-        return new KStream<TKey, TResult>(_builder, merged, keys, null, sources, isRekeyed: false);
+        return new KStream<TKey, TResult>(_builder, merged, keys, values: null, sources, isRekeyed: false);
     }
 
     /// <summary>Names the steps and stores of a join. It consumes name indexes in the order of Kafka Streams.</summary>
@@ -214,6 +214,7 @@ public sealed partial class KStream<TKey, TValue>
         string OtherStore,
         string UnmatchedStore);
 
+    /// <summary>A repartitioned stream, and whether any join that reads it needs records without a key.</summary>
     private sealed class ForJoins
     {
         public KStream<TKey, TValue> Stream { get; set; } = null!;

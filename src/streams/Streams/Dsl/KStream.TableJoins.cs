@@ -3,7 +3,7 @@ namespace Milena.Streams;
 /// <content>Joins with tables.</content>
 public sealed partial class KStream<TKey, TValue>
 {
-    /// <summary>The records whose key the table has.</summary>
+    /// <summary>Joins each record with the table's value for its key. Records without a match are dropped.</summary>
     /// <param name="name">Names the step and the repartition topic.</param>
     /// <param name="grace">
     /// How long records wait for late table updates, in stream time; null for no wait. Requires a table that keeps its
@@ -14,14 +14,14 @@ public sealed partial class KStream<TKey, TValue>
         KTable<TKey, TOther> table, Func<TValue, TOther, TResult> join, string? name = null, TimeSpan? grace = null) =>
         AddTableJoin(table, (_, value, other) => join(value, other), isLeft: false, name, grace);
 
-    /// <summary>All records, with the table's value or its type's default.</summary>
+    /// <summary>Joins each record with the table's value, or with the type's default if there is no match.</summary>
     /// <inheritdoc cref="Join{TOther, TResult}(KTable{TKey, TOther}, Func{TValue, TOther, TResult}, string, TimeSpan?)"
     ///     path="/*[not(self::summary)]"/>
     public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
         KTable<TKey, TOther> table, Func<TValue, TOther?, TResult> join, string? name = null, TimeSpan? grace = null) =>
         AddTableJoin(table, (_, value, other) => join(value, other), isLeft: true, name, grace);
 
-    /// <summary>The records for which the table has an entry.</summary>
+    /// <summary>Joins each record with an entry of a global table. Records without a match are dropped.</summary>
     /// <param name="keyOf">The table's key for a record.</param>
     public KStream<TKey, TResult> Join<TTableKey, TOther, TResult>(
         GlobalKTable<TTableKey, TOther> table,
@@ -30,7 +30,7 @@ public sealed partial class KStream<TKey, TValue>
         string? name = null) =>
         AddGlobalTableJoin(table, keyOf, join, isLeft: false, name);
 
-    /// <summary>All records, with the table's value or its type's default.</summary>
+    /// <summary>Joins each record with the table's value, or with the type's default if there is no match.</summary>
     /// <param name="keyOf">The table's key for a record.</param>
     public KStream<TKey, TResult> LeftJoin<TTableKey, TOther, TResult>(
         GlobalKTable<TTableKey, TOther> table,
@@ -72,7 +72,7 @@ public sealed partial class KStream<TKey, TValue>
         }
 
         _builder.Topology.Connect([node], table.View.Stores);
-        return new KStream<TKey, TResult>(_builder, node, partitioned._keys, null, sources, isRekeyed: false);
+        return new KStream<TKey, TResult>(_builder, node, partitioned._keys, values: null, sources, isRekeyed: false);
     }
 
     private KStream<TKey, TResult> AddGlobalTableJoin<TTableKey, TOther, TResult>(
@@ -90,6 +90,6 @@ public sealed partial class KStream<TKey, TValue>
                 record => Maybe.Of(keyOf(record.Key, record.Value)),
                 (_, value, other) => join(value, other),
                 isLeft));
-        return new KStream<TKey, TResult>(_builder, node, _keys, null, _sources, _isRekeyed);
+        return new KStream<TKey, TResult>(_builder, node, _keys, values: null, _sources, _isRekeyed);
     }
 }

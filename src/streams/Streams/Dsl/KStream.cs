@@ -157,7 +157,8 @@ public sealed partial class KStream<TKey, TValue>
         string? name = null)
     {
         var sinkName = _builder.ResolveName(name, "KSTREAM-SINK-");
-        var sink = new SinkDefinition<TKey, TValue>(sinkName, topic, null, keys ?? Keys, values ?? Values, partitioner);
+        var sink = new SinkDefinition<TKey, TValue>(
+            sinkName, topic, topicOf: null, keys ?? Keys, values ?? Values, partitioner);
         _builder.Topology.Add(sink, _node);
     }
 
@@ -167,8 +168,8 @@ public sealed partial class KStream<TKey, TValue>
         StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null)
     {
         var sinkName = _builder.ResolveName(name, "KSTREAM-SINK-");
-        var sink =
-            new SinkDefinition<TKey, TValue>(sinkName, null, topicOf, keys ?? Keys, values ?? Values, partitioner);
+        var sink = new SinkDefinition<TKey, TValue>(
+            sinkName, topic: null, topicOf, keys ?? Keys, values ?? Values, partitioner);
         _builder.Topology.Add(sink, _node);
     }
 
@@ -183,7 +184,7 @@ public sealed partial class KStream<TKey, TValue>
         AddRepartitionTopic(
             name ?? _builder.NewName("KSTREAM-REPARTITION-"), keys ?? Keys, values ?? Values, partitions, partitioner);
 
-    /// <summary>The last value of each key.</summary>
+    /// <summary>Converts the stream to a table that holds the last value of each key.</summary>
     public KTable<TKey, TValue> ToTable(Materialized<TKey, TValue>? store = null, string? name = null)
     {
         var tableName = _builder.ResolveName(name, "KSTREAM-TOTABLE-");
@@ -209,7 +210,7 @@ public sealed partial class KStream<TKey, TValue>
         string? name = null) =>
         new(_builder, SelectKey(select, name), keys, values ?? _values, name);
 
-    /// <summary>Gives the records to a processor, which may keep state and write whatever it likes.</summary>
+    /// <summary>Passes the records to a custom processor, which may keep state and emit any records.</summary>
     /// <param name="create">Creates one processor for each task.</param>
     /// <param name="stores">The names of the stores that it uses.</param>
     public KStream<TNewKey, TNewValue> Process<TNewKey, TNewValue>(
@@ -221,7 +222,7 @@ public sealed partial class KStream<TKey, TValue>
             name ?? _builder.NewName("KSTREAM-PROCESSOR-"),
             () => new ProcessorNode<TKey, TValue, TNewKey, TNewValue>(create()));
         _builder.Topology.Connect([node], stores ?? []);
-        return new KStream<TNewKey, TNewValue>(_builder, node, null, null, _sources, isRekeyed: true);
+        return new KStream<TNewKey, TNewValue>(_builder, node, keys: null, values: null, _sources, isRekeyed: true);
     }
 
     /// <summary>As <see cref="Process"/>, for a processor that leaves keys as they are.</summary>
@@ -234,7 +235,7 @@ public sealed partial class KStream<TKey, TValue>
             name ?? _builder.NewName("KSTREAM-PROCESSVALUES-"),
             () => new ProcessorNode<TKey, TValue, TKey, TNewValue>(create()));
         _builder.Topology.Connect([node], stores ?? []);
-        return new KStream<TKey, TNewValue>(_builder, node, _keys, null, _sources, _isRekeyed);
+        return new KStream<TKey, TNewValue>(_builder, node, _keys, values: null, _sources, _isRekeyed);
     }
 
     internal (NodeDefinition Node, ImmutableHashSet<string> Sources) RepartitionForGrouping(
@@ -247,6 +248,7 @@ public sealed partial class KStream<TKey, TValue>
     private NodeDefinition AddProcessor(string name, Func<Node> create) =>
         _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
 
+    /// <summary>Adds a step that modifies no keys or values, so the serdes and the partitioning still apply.</summary>
     private KStream<TKey, TValue> AddUnchangingStep(string name, Func<Node> create) =>
         new(_builder, AddProcessor(name, create), _keys, _values, _sources, _isRekeyed);
 
@@ -276,9 +278,9 @@ public sealed partial class KStream<TKey, TValue>
             filterName,
             () => keepsKeyless?.Invoke() == true ? new PassThrough<TKey, TValue>() : new WithKeys<TKey, TValue>());
         _builder.Topology.Add(
-            new SinkDefinition<TKey, TValue>(sinkName, topic, null, keys, values, partitioner), keyFilter);
+            new SinkDefinition<TKey, TValue>(sinkName, topic, topicOf: null, keys, values, partitioner), keyFilter);
         var repartitionSource = _builder.Topology.Add(
-            new SourceDefinition<TKey, TValue>(sourceName, [topic], null, keys, values, null));
+            new SourceDefinition<TKey, TValue>(sourceName, [topic], pattern: null, keys, values, timestamps: null));
         return new KStream<TKey, TValue>(
             _builder, repartitionSource, keys, values, [repartitionSource.Name], isRekeyed: false);
     }

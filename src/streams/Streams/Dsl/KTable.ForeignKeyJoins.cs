@@ -20,7 +20,7 @@ public sealed partial class KTable<TKey, TValue>
         AddForeignKeyJoin(other, foreignKey, join, isLeft: false, store, name);
 
     /// <summary>
-    /// All entries, with the value of the entry of another table that they refer to, or its type's default.
+    /// A left foreign-key join: an entry without a match in the other table is joined with the type's default value.
     /// </summary>
     /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey},
     /// Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"
@@ -64,7 +64,7 @@ public sealed partial class KTable<TKey, TValue>
             + "-topic";
         var serdes = new ForeignKeySerdes<TKey, TValue, TOtherKey>(keys, values, otherKeys, subscriptionTopic);
         var subscriptionSerde = new SubscriptionSerde<TKey>(keys, subscriptionTopic + "-pk");
-        topology.AddInternalTopic(subscriptionTopic, null);
+        topology.AddInternalTopic(subscriptionTopic, partitions: null);
         var senders = new ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>>();
         bool TryResubscribe(TaskContext context, Record<TKey, TValue> entry) =>
             senders.TryGetValue(context, out var sender) && sender.TryResubscribe(entry);
@@ -75,15 +75,16 @@ public sealed partial class KTable<TKey, TValue>
         topology.Add(
             new SinkDefinition<TOtherKey, ForeignKeySubscription<TKey>>(
                 CreateName("-subscription-registration-sink", "KTABLE-SINK-"), subscriptionTopic,
-                null, otherKeys, subscriptionSerde, null), subscriptionSender);
+                topicOf: null, otherKeys, subscriptionSerde, partitioner: null),
+            subscriptionSender);
         var subscriptionSource = topology.Add(
             new SourceDefinition<TOtherKey, ForeignKeySubscription<TKey>>(
                 CreateName("-subscription-registration-source", "KTABLE-SOURCE-"),
                 [subscriptionTopic],
-                null,
+                pattern: null,
                 otherKeys,
                 subscriptionSerde,
-                null));
+                timestamps: null));
         topology.Copartition(other._sources.Add(subscriptionSource.Name));
 
         // 2. The other table's task stores them, and responds to each subscription and to each change of its table.
@@ -110,21 +111,25 @@ public sealed partial class KTable<TKey, TValue>
         // 3. The responses return to this table's task, which joins them with its current values.
         var responseTopic = CreateName("-subscription-response", Prefix + "SUBSCRIPTION-RESPONSE-") + "-topic";
         var responseSerde = new SubscriptionResponseSerde<TOther>(otherValues, responseTopic);
-        topology.AddInternalTopic(responseTopic, null);
+        topology.AddInternalTopic(responseTopic, partitions: null);
         topology.Add(
             new SinkDefinition<TKey, SubscriptionResponse<TOther>>(
-                CreateName("-subscription-response-sink", "KTABLE-SINK-"), responseTopic, null, keys, responseSerde,
-                static (_, _, value, _) => value.Partition),
+                CreateName("-subscription-response-sink", "KTABLE-SINK-"),
+                responseTopic,
+                topicOf: null,
+                keys,
+                responseSerde,
+                partitioner: static (_, _, response, _) => response.Partition),
             responder,
             changeNotifier);
         var responseSource = topology.Add(
             new SourceDefinition<TKey, SubscriptionResponse<TOther>>(
                 CreateName("-subscription-response-source", "KTABLE-SOURCE-"),
                 [responseTopic],
-                null,
+                pattern: null,
                 keys,
                 responseSerde,
-                null));
+                timestamps: null));
         var sources = _sources.Add(responseSource.Name);
         topology.Copartition(sources);
         var resolver = topology.Add(

@@ -62,7 +62,7 @@ public sealed partial class KTable<TKey, TValue>
             store,
             name,
             skipsRedundantTombstones: false,
-            null);
+            values: null);
 
     /// <summary>The table's changes as a stream. A record without a value is a deletion.</summary>
     public KStream<TKey, TValue> ToStream(string? name = null)
@@ -93,7 +93,7 @@ public sealed partial class KTable<TKey, TValue>
             _builder, node, keys ?? _builder.Serdes.For<TNewKey>(), values ?? _builder.Serdes.For<TNewValue>(), name);
     }
 
-    /// <summary>The entries that both tables have.</summary>
+    /// <summary>Inner join: has a result for each key that is in both tables.</summary>
     public KTable<TKey, TResult> Join<TOther, TResult>(
         KTable<TKey, TOther> other,
         Func<TValue, TOther, TResult> join,
@@ -101,7 +101,7 @@ public sealed partial class KTable<TKey, TValue>
         string? name = null) =>
         Join(other, join, JoinKind.Inner, store, name);
 
-    /// <summary>All entries of this table, with the other's value or its type's default.</summary>
+    /// <summary>Left join: has a result for each key of this table. A missing value is its type's default.</summary>
     public KTable<TKey, TResult> LeftJoin<TOther, TResult>(
         KTable<TKey, TOther> other,
         Func<TValue, TOther?, TResult> join,
@@ -109,7 +109,7 @@ public sealed partial class KTable<TKey, TValue>
         string? name = null) =>
         Join(other, join, JoinKind.Left, store, name);
 
-    /// <summary>The entries that one of the tables has. The value that is missing is its type's default.</summary>
+    /// <summary>Outer join: has a result for each key of either table. A missing value is its type's default.</summary>
     public KTable<TKey, TResult> OuterJoin<TOther, TResult>(
         KTable<TKey, TOther> other,
         Func<TValue?, TOther?, TResult> join,

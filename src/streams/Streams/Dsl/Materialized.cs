@@ -12,10 +12,10 @@ public sealed record Materialized<TKey, TValue>
     /// <summary>Null for a generated name.</summary>
     public string? Name { get; init; }
 
-    /// <summary>The format of the keys; null for that of the table.</summary>
+    /// <summary>The key serde; null to use the table's key serde.</summary>
     public ISerde<TKey>? Keys { get; init; }
 
-    /// <summary>The format of the values; null for that of the table.</summary>
+    /// <summary>The value serde; null to use the table's value serde.</summary>
     public ISerde<TValue>? Values { get; init; }
 
     /// <summary>
@@ -39,9 +39,9 @@ public sealed record Materialized<TKey, TValue>
     public TimeSpan? History { get; init; }
 
     /// <summary>
-    /// Opens a store of the application's own for each task, in place of the built-in one. It gets the store's name
-    /// with the task's id, and has to return an empty map, which the changelog fills. Only for tables without windows
-    /// and without a history.
+    /// Opens a custom store for each task, in place of the built-in store. The function receives the store's name
+    /// combined with the task's id. It must return an empty map, which is then restored from the changelog. Only for
+    /// tables without windows and without a history.
     /// </summary>
     /// <remarks>
     /// A value in the map begins with its timestamp: 8 bytes, big-endian, in milliseconds. The map is disposed when its

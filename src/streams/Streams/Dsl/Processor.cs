@@ -12,7 +12,8 @@ public abstract class Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>
     }
 
     /// <summary>
-    /// Called for each record. <see cref="StreamsOptions.OnUnprocessed"/> decides about a record for which it throws.
+    /// Called for each record. If it throws, <see cref="StreamsOptions.OnUnprocessed"/> decides whether the record is
+    /// skipped.
     /// </summary>
     public abstract void Process(Record<TKeyIn, TValueIn> record);
 
@@ -24,7 +25,7 @@ public abstract class Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>
     }
 }
 
-/// <summary>What a processor can do besides taking records.</summary>
+/// <summary>Lets a processor forward records, access state stores and schedule actions.</summary>
 public sealed class ProcessorContext<TKeyOut, TValueOut>
 {
     private readonly TaskContext _task;
@@ -74,17 +75,17 @@ public sealed class ProcessorContext<TKeyOut, TValueOut>
         _task.Store<VersionedStore<TKey, TValue>>(name);
 
     /// <summary>This task's part of a table with windows, to read.</summary>
-    /// <exception cref="StreamsException">There is no such table here.</exception>
+    /// <exception cref="StreamsException">The task has no window store with this name and these types.</exception>
     public IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(string name) =>
         _task.Store<WindowStore<TKey, TValue>>(name);
 
     /// <summary>This task's part of a table with sessions, to read.</summary>
-    /// <exception cref="StreamsException">There is no such table here.</exception>
+    /// <exception cref="StreamsException">The task has no session store with this name and these types.</exception>
     public IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(string name) =>
         _task.Store<SessionStore<TKey, TValue>>(name);
 
     /// <summary>Schedules a periodic action (a punctuation). It runs between two records.</summary>
-    /// <param name="action">Gets the time now, of the kind that was asked for.</param>
+    /// <param name="action">Receives the current stream time or clock time, as <paramref name="by"/> selects.</param>
     /// <param name="start">
     /// The time of the first call. Later calls follow at whole intervals from it, even if it is in the past. Null for
     /// one interval from now (clock time) or for the next record (stream time).

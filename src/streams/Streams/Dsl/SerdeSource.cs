@@ -4,20 +4,20 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Gives the formats of keys and values for which a topology names none.</summary>
+/// <summary>Provides the default serdes, which are used where a topology specifies none.</summary>
 public abstract class SerdeSource
 {
     /// <summary>
-    /// Strings, bytes and numbers as in <see cref="Serdes"/>, everything else as JSON of its properties, or else of its
-    /// fields.
+    /// Uses <see cref="Serdes"/> for strings, bytes and numbers, and JSON for other types. The JSON contains a type's
+    /// properties, or else its fields.
     /// </summary>
     public static SerdeSource Default { get; } = new JsonSource(DefaultJson.Options);
 
     /// <summary>As <see cref="Default"/>, with JSON written and read as these options say.</summary>
     public static SerdeSource Json(JsonSerializerOptions options) => new JsonSource(options);
 
-    /// <summary>The formats of a client with these <see cref="ClientOptions.DefaultSerdes"/>.</summary>
-    /// <remarks>A type that the source cannot hold, such as a tuple in Avro, is as in <see cref="Default"/>.</remarks>
+    /// <summary>Uses the same serdes as a client with these <see cref="ClientOptions.DefaultSerdes"/>.</summary>
+    /// <remarks>Unsupported types, such as tuples in Avro, fall back to <see cref="Default"/>.</remarks>
     public static SerdeSource Of(ISerdeSource source) => new ClientSource(source);
 
     /// <summary>The format for keys and values of a type. Never null.</summary>
@@ -46,6 +46,7 @@ public abstract class SerdeSource
         }
     }
 
+    /// <summary>Caches the built-in serde of a type, or null if the type has none.</summary>
     private static class Known<T>
     {
         public static ISerde<T>? Serde { get; } = FindSerde();

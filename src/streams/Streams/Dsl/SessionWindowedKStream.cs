@@ -42,9 +42,9 @@ public sealed class SessionWindowedKStream<TKey, TValue>
             store,
             name,
             _builder.Serdes.For<TResult>(),
-            () => Maybe.Of(initial()),
-            (key, value, before) => add(key, value, before.Value),
-            (key, before, session) => merge(key, before.Value, session));
+            initial: () => Maybe.Of(initial()),
+            add: (key, value, aggregate) => add(key, value, aggregate.Value),
+            merge: (key, aggregate, session) => merge(key, aggregate.Value, session));
 
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Reduce"/>
     public KTable<Windowed<TKey>, TValue> Reduce(

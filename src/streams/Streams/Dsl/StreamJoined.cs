@@ -10,13 +10,13 @@ public sealed record StreamJoined<TKey, TValue, TOther>
     /// <summary>Null for generated names.</summary>
     public string? StoreName { get; init; }
 
-    /// <summary>The format of the keys; null for that of the stream.</summary>
+    /// <summary>The key serde; null to use this stream's key serde.</summary>
     public ISerde<TKey>? Keys { get; init; }
 
-    /// <summary>The format of the values; null for that of the stream.</summary>
+    /// <summary>The serde for this stream's values; null to use the serde that the stream already has.</summary>
     public ISerde<TValue>? Values { get; init; }
 
-    /// <summary>The format of the other stream's values; null for that of the stream.</summary>
+    /// <summary>The serde for the other stream's values; null to use the serde that it already has.</summary>
     public ISerde<TOther>? OtherValues { get; init; }
 
     /// <summary>
@@ -30,15 +30,15 @@ public sealed record StreamJoined<TKey, TValue, TOther>
 
     /// <summary>
     /// Whether both sides of a stream's inner join with itself use one store and one changelog
-    /// (<c>single.store.self.join</c>). The results are the same. It may be turned on for an application that has run,
-    /// but not off again: the second store would lack the records in between.
+    /// (<c>single.store.self.join</c>). The results are the same. You can enable this for an existing application, but
+    /// not disable it again: the second store would lack the records that were processed while it was enabled.
     /// </summary>
     public bool HasOneStore { get; init; }
 
-    /// <summary>A join whose stores are named after this, with the default settings.</summary>
+    /// <summary>Creates the default settings with the given store name prefix.</summary>
     public static implicit operator StreamJoined<TKey, TValue, TOther>(string storeName) =>
         new() { StoreName = storeName };
 
-    /// <summary>A join whose stores are named after this, for languages without implicit conversions.</summary>
+    /// <summary>The same as the implicit conversion, for languages that do not support it.</summary>
     public static StreamJoined<TKey, TValue, TOther> FromString(string storeName) => storeName;
 }

@@ -9,7 +9,7 @@ namespace Milena.Streams;
 /// are those of Kafka Streams.
 /// </summary>
 /// <param name="serdes">
-/// Formats for keys and values for which none is named; null for <see cref="SerdeSource.Default"/>.
+/// The serdes to use where an operator specifies none; null for <see cref="SerdeSource.Default"/>.
 /// </param>
 public sealed class StreamsBuilder(SerdeSource? serdes = null)
 {
@@ -81,7 +81,7 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         values ??= store?.Values ?? Serdes.For<TValue>();
         var sourceName = DeriveName(name, "-source", "KSTREAM-SOURCE-");
         var source = Topology.Add(
-            new SourceDefinition<TKey, TValue>(sourceName, [topic], null, keys, values, timestamps)
+            new SourceDefinition<TKey, TValue>(sourceName, [topic], pattern: null, keys, values, timestamps)
             {
                 OffsetReset = offsetReset
             });
@@ -103,10 +103,11 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         keys ??= store?.Keys ?? Serdes.For<TKey>();
         values ??= store?.Values ?? Serdes.For<TValue>();
         var sourceName = DeriveName(name, "-source", "KSTREAM-SOURCE-");
-        var source = Topology.Add(new SourceDefinition<TKey, TValue>(sourceName, [topic], null, keys, values, null)
-        {
-            IsGlobal = true
-        });
+        var source = Topology.Add(
+            new SourceDefinition<TKey, TValue>(sourceName, [topic], pattern: null, keys, values, timestamps: null)
+            {
+                IsGlobal = true
+            });
         var table = Topology.Add(
             new GlobalTableDefinition(
                 ResolveName(name, "KTABLE-SOURCE-"), () => new GlobalTableSource<TKey, TValue>(storeName)),
@@ -116,7 +117,7 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         return new GlobalKTable<TKey, TValue>(storeName);
     }
 
-    /// <summary>Adds a store for processors, which name it where they are added.</summary>
+    /// <summary>Adds a store for custom processors. Pass its name when you add a processor that uses it.</summary>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The store has no name.</exception>
     /// <exception cref="StreamsException">The name is taken.</exception>
@@ -130,7 +131,7 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         return this;
     }
 
-    /// <summary>What was described so far.</summary>
+    /// <summary>Returns the topology that has been built so far.</summary>
     public Topology Build() => Topology;
 
     internal string NewName(string prefix) => $"{prefix}{_nextNameIndex++:D10}";
@@ -165,6 +166,7 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         ISerde<TValue> values,
         ImmutableHashSet<string> sources)
     {
+        // The view adds the store on demand. Its callback runs only after 'table' has been assigned below.
         ProcessorDefinition table = null!;
         var view = new SourceView<TKey, TValue>(
             storeName,

@@ -36,9 +36,9 @@ public sealed class TimeWindowedKStream<TKey, TValue>
         Func<TKey, TValue, TResult, TResult> add,
         Materialized<TKey, TResult>? store = null,
         string? name = null) =>
-        BuildTable("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, before) =>
+        BuildTable("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, stored) =>
         {
-            var previousAggregate = before.Has ? before.Value : initial();
+            var previousAggregate = stored.Has ? stored.Value : initial();
             return (add(key, value, previousAggregate), Maybe.Of(previousAggregate));
         });
 
@@ -46,8 +46,9 @@ public sealed class TimeWindowedKStream<TKey, TValue>
     public KTable<Windowed<TKey>, TValue> Reduce(
         Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
         BuildTable("KSTREAM-REDUCE-", store, name, _group.SerdesInUse.Values,
-            (_, value, before) => (before.Has ? combine(before.Value, value) : value, before));
+            (_, value, stored) => (stored.Has ? combine(stored.Value, value) : value, stored));
 
+    /// <param name="add">Adds a record to the stored aggregate, and returns the new and the old aggregate.</param>
     private KTable<Windowed<TKey>, TResult> BuildTable<TResult>(
         string prefix, Materialized<TKey, TResult>? store, string? name, ISerde<TResult> values,
         Func<TKey, TValue, Maybe<TResult>, (TResult, Maybe<TResult>)> add)

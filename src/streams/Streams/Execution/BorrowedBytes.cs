@@ -4,12 +4,12 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Reads the keys and values of a batch into one buffer, which the next batch uses again. So a record needs no arrays.
+/// Reads the keys and values of a batch into one reusable buffer, to avoid allocating arrays for each record.
 /// </summary>
 /// <remarks>
-/// It serves one consumer. The bytes of a record are valid until <see cref="Reuse"/>, and only serdes see them, as
-/// spans. A record that waits longer, or goes to the application's code, is copied first. A missing key or value is a
-/// segment without an array.
+/// Each consumer has its own instance. A record only borrows its bytes: they are valid until <see cref="Reuse"/>, and
+/// only serdes see them, as spans. A record must be copied if it is needed for longer or is passed to application code.
+/// A missing key or value is a segment whose array is null.
 /// </remarks>
 internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
 {
@@ -21,8 +21,9 @@ internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
 
     /// <summary>Copies the record's key and value out of the shared buffer.</summary>
     public static ConsumedRecord<byte[], byte[]> Copy(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) =>
-        new(record.Topic, record.Partition, record.Offset, record.Timestamp, Copy(record.Key), Copy(
-            record.Value), record.Headers)
+        new(
+            record.Topic, record.Partition, record.Offset, record.Timestamp,
+            Copy(record.Key), Copy(record.Value), record.Headers)
         {
             LeaderEpoch = record.LeaderEpoch,
         };
@@ -40,7 +41,7 @@ internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
 
         if (bytes.Length > _buffer.Length - _usedBytes)
         {
-            // The earlier records of this batch keep the smaller buffer.
+            // Nothing needs to be copied: the earlier records of this batch still refer to the old buffer.
             _buffer = GC.AllocateUninitializedArray<byte>(Math.Min(MaxBytes, 2 * (_usedBytes + bytes.Length)));
         }
 

@@ -25,7 +25,7 @@ internal sealed partial class DroppedRecords(
 
     private readonly ConcurrentDictionary<string, long> _counts = new();
 
-    /// <summary>By reason.</summary>
+    /// <summary>The number of dropped records for each reason.</summary>
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
     /// <summary>

@@ -11,7 +11,7 @@ namespace Milena.Streams;
 internal static class ErrorClassifier
 {
     /// <summary>
-    /// Whether the same work may succeed later: the memory was short, or the cluster did not respond.
+    /// Whether a retry may succeed, because the error was a lack of memory or a retriable client error.
     /// </summary>
     /// <remarks>A missing topic does not count, because a record may have chosen the topic's name.</remarks>
     public static bool IsTransient(Exception error) => Causes.IsOutOfMemory(error)
@@ -22,7 +22,8 @@ internal static class ErrorClassifier
                 cause is ClientException { IsRetriable: true, Code: not ErrorCode.UnknownTopicOrPartition });
 
     /// <summary>
-    /// Whether a reservation was refused. Unlike a full heap, that interrupts no change of a store or buffer.
+    /// Whether a memory reservation was refused. Unlike running out of heap memory, this never leaves a store or buffer
+    /// partly updated.
     /// </summary>
     public static bool IsMemoryLimit(Exception error) =>
         Causes.Any(error, static cause => cause is MemoryLimitException);

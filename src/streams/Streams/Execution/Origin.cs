@@ -16,30 +16,26 @@ namespace Milena.Streams;
 /// </remarks>
 /// <param name="Writer">The partition number of the writing task.</param>
 /// <param name="LimitMs">
-/// The writer may still send earlier records, down to this time, because it reads timed topics itself or waits for
-/// service calls.
+/// The lowest timestamp that the writer may still send. A writer can have older records pending if it reads timed
+/// topics itself or waits for service calls. <see cref="long.MaxValue"/> means no limit.
 /// </param>
 internal readonly record struct Origin(int Writer, long LimitMs)
 {
     private const string HeaderKey = "milena.from";
     private const int WriterPosition = sizeof(short);
     private const int LimitPosition = sizeof(short) + sizeof(int);
+    private const int SizeWithoutLimit = LimitPosition;
+    private const int SizeWithLimit = LimitPosition + sizeof(long);
 
     /// <returns>
-    /// Null for a record that an earlier version has written, which may carry the header of an earlier topic.
+    /// Null if the record has no origin header for this topic. Older versions of the library add none, but may pass on
+    /// the header of an upstream topic.
     /// </returns>
     public static Origin? ExtractFromHeaders(TimedTopic topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         for (var i = headers.Count - 1; i >= 0; i--)
         {
-            if (headers[i] is not
-                {
-                    Key: HeaderKey, Value:
-                    {
-                        Length: LimitPosition
-                or LimitPosition + sizeof(long)
-                    } bytes
-                })
+            if (headers[i] is not { Key: HeaderKey, Value: { Length: SizeWithoutLimit or SizeWithLimit } bytes })
             {
                 continue;
             }
@@ -62,7 +58,7 @@ internal readonly record struct Origin(int Writer, long LimitMs)
     public KeyValuePair<string, byte[]?> CreateHeader(TimedTopic topic)
     {
         var hasLimit = LimitMs != long.MaxValue;
-        var bytes = new byte[hasLimit ? LimitPosition + sizeof(long) : LimitPosition];
+        var bytes = new byte[hasLimit ? SizeWithLimit : SizeWithoutLimit];
         BinaryPrimitives.WriteInt16BigEndian(bytes, (short)topic.Number);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(WriterPosition), Writer);
         if (hasLimit)

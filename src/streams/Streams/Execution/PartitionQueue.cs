@@ -14,7 +14,10 @@ public delegate DateTimeOffset TimestampExtractor<TKey, TValue>(
 /// <summary>Records of one partition that wait for their task.</summary>
 internal abstract class PartitionQueue(TopicPartition partition)
 {
-    /// <summary>The records that own their bytes. They come before the borrowed ones.</summary>
+    /// <summary>
+    /// The records that have their own copy of their bytes. They precede the borrowed records, whose bytes are still in
+    /// the consumer's shared buffer.
+    /// </summary>
     private readonly Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> _owned = new();
     private readonly Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> _borrowed = new();
 
@@ -36,7 +39,7 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// </summary>
     public long? TakenOffset { get; protected set; }
 
-    /// <summary>How far the last failed attempt had come; null for none.</summary>
+    /// <summary>The progress of the last attempt that failed on this partition; null if none has failed.</summary>
     public FailedAttempt? Retried { get; set; }
 
     /// <summary>The offset after the last record that the task has processed; null before the first.</summary>
@@ -45,7 +48,7 @@ internal abstract class PartitionQueue(TopicPartition partition)
     /// <summary>The leader epoch of the last processed record.</summary>
     public int DoneEpoch { get; protected set; } = -1;
 
-    /// <summary>The latest time of the records that the task is done with; -1 before the first.</summary>
+    /// <summary>The highest timestamp of the processed records; -1 before the first record.</summary>
     public long DoneTimeMs { get; protected set; } = -1;
 
     /// <summary>The latest time of all records that were decoded.</summary>
@@ -109,13 +112,13 @@ internal sealed class PartitionQueue<TKey, TValue>(
     private readonly SerdeBytes<TValue> _values = new(values, partition.Topic, isKey: false);
 
     /// <summary>
-    /// The next record, once it is decoded. The others wait as bytes, so that their objects do not outlive garbage
-    /// collections.
+    /// The next record, once it is decoded. Later records stay undecoded, because decoded objects that wait in the
+    /// queue would survive garbage collections.
     /// </summary>
     private Decoded _head;
     private bool _hasHead;
 
-    /// <summary>Whether the next record's error, if it has one, is of its key.</summary>
+    /// <summary>Whether decoding the next record failed at its key.</summary>
     private bool _isKeyUnreadable;
 
     public override long HeadTimestampMs => Head.Record.TimestampMs;
@@ -194,6 +197,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
         var headers = record.Headers;
         var origin = Watermark is null ? null : Origin.ExtractFromHeaders(Watermark.Topic, ref headers);
         Record<TKey, TValue> decoded;
+        // The flag stays set only if reading the key throws.
         _isKeyUnreadable = true;
         try
         {
@@ -214,11 +218,12 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             // Keep the error, so that earlier records of other partitions are processed first. It is handled when this
             // record's turn comes.
-            return new Decoded(new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []), e, null);
+            var placeholder = new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []);
+            return new Decoded(placeholder, Error: e, Origin: null);
         }
 
         LatestMs = Math.Max(LatestMs, decoded.TimestampMs);
-        return new Decoded(decoded, null, origin);
+        return new Decoded(decoded, Error: null, origin);
     }
 
     private readonly record struct Decoded(Record<TKey, TValue> Record, Exception? Error, Origin? Origin);

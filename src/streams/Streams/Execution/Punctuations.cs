@@ -12,7 +12,7 @@ public enum PunctuationTime
     Clock,
 }
 
-/// <summary>What processors of one task have scheduled.</summary>
+/// <summary>The periodic actions that the processors of one task have scheduled.</summary>
 internal sealed class Punctuations(TimeProvider time)
 {
     private readonly List<Entry> _entries = [];
@@ -23,23 +23,23 @@ internal sealed class Punctuations(TimeProvider time)
     /// </param>
     public IDisposable Add(
         TimeSpan interval,
-        PunctuationTime by,
+        PunctuationTime timeKind,
         long streamTimeMs,
         Action<DateTimeOffset> action,
         DateTimeOffset? start = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(interval, TimeSpan.FromMilliseconds(1));
         var intervalMs = (long)interval.TotalMilliseconds;
-        var nowMs = by == PunctuationTime.Clock ? NowMs : streamTimeMs;
+        var nowMs = timeKind == PunctuationTime.Clock ? NowMs : streamTimeMs;
         // With stream time and no start, the first call follows the next record with a timestamp.
-        var defaultStartMs = by == PunctuationTime.Clock ? nowMs + intervalMs : 0;
+        var defaultStartMs = timeKind == PunctuationTime.Clock ? nowMs + intervalMs : 0;
         var nextMs = start?.ToUnixTimeMilliseconds() ?? defaultStartMs;
         if (start is not null && nextMs < nowMs)
         {
             nextMs = SkipMissedIntervals(nextMs, intervalMs, nowMs);
         }
 
-        var entry = new Entry(by, intervalMs, action, _entries)
+        var entry = new Entry(timeKind, intervalMs, action, _entries)
         {
             NextMs = nextMs,
             AwaitsStart = nextMs - nowMs > intervalMs,
@@ -50,7 +50,7 @@ internal sealed class Punctuations(TimeProvider time)
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <returns>Whether something was called.</returns>
+    /// <returns>Whether any action ran.</returns>
     public bool RunDueActions(long streamTimeMs)
     {
         if (_entries.Count == 0)
@@ -67,18 +67,19 @@ internal sealed class Punctuations(TimeProvider time)
     private static long SkipMissedIntervals(long missedMs, long intervalMs, long nowMs) =>
         nowMs - ((nowMs - missedMs) % intervalMs) + intervalMs;
 
-    private bool RunDueActions(PunctuationTime by, long nowMs)
+    private bool RunDueActions(PunctuationTime timeKind, long nowMs)
     {
         var hasCalled = false;
         foreach (var entry in _entries.Where(
-            entry => entry.By == by && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))
+            entry => entry.By == timeKind && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))
         {
-            // The clock was set back. Move the next call back too, so that the action does not pause for that long.
+            // The next call is more than one interval away, so the clock must have been set back. Move the call back by
+            // whole intervals until it is at most one interval away.
             entry.NextMs = nowMs + ((entry.NextMs - nowMs - 1) % entry.IntervalMs) + 1;
         }
 
         var dueEntries = _entries
-            .Where(entry => entry.By == by && entry.NextMs <= nowMs && nowMs >= 0)
+            .Where(entry => entry.By == timeKind && entry.NextMs <= nowMs && nowMs >= 0)
             .OrderBy(entry => entry.NextMs)
             .ToList();
         foreach (var entry in dueEntries)
@@ -99,9 +100,9 @@ internal sealed class Punctuations(TimeProvider time)
     }
 
     private sealed class Entry(
-        PunctuationTime by, long intervalMs, Action<DateTimeOffset> action, List<Entry> schedule) : IDisposable
+        PunctuationTime timeKind, long intervalMs, Action<DateTimeOffset> action, List<Entry> schedule) : IDisposable
     {
-        public PunctuationTime By => by;
+        public PunctuationTime By => timeKind;
 
         public long IntervalMs => intervalMs;
 
@@ -109,7 +110,10 @@ internal sealed class Punctuations(TimeProvider time)
 
         public long NextMs { get; set; }
 
-        /// <summary>Whether its first call may be further away than its interval is long.</summary>
+        /// <summary>
+        /// Whether the action still waits for a start time that was more than one interval away. That wait must not be
+        /// mistaken for a clock that was set back.
+        /// </summary>
         public bool AwaitsStart { get; set; }
 
         public void Dispose() => schedule.Remove(this);

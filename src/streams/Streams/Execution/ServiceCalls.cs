@@ -21,21 +21,20 @@ internal sealed class ServiceCalls
     private int _unfinishedCount;
     private int _unrepeatableCount;
 
-    /// <summary>A call has ended, and the task has something to do. It comes on any thread.</summary>
+    /// <summary>Raised on any thread when a call has ended and the task can handle its result.</summary>
     public event Action? Ended;
 
     /// <summary>Whether a step can take no more records.</summary>
     public bool AreTooMany => _fullSteps.Count > 0;
 
     /// <summary>
-    /// Whether the result of any call is still to come, also of one that a scheduled action or a held update has
-    /// caused.
+    /// Whether any call's result is still unhandled, including calls caused by scheduled actions or buffered updates.
     /// </summary>
     public bool AreUnfinished => _unfinishedCount > 0;
 
     /// <summary>
-    /// Whether a call is unfinished that would not be made again if the task wrote its stores now, and later continued
-    /// at the call's record.
+    /// Whether an unfinished call could be lost: if the task wrote its stores now and later restarted at the call's
+    /// record, it would not make that call again.
     /// </summary>
     public bool AreUnrepeatable => _unrepeatableCount > 0;
 
@@ -135,7 +134,8 @@ internal sealed class ServiceCalls
     public bool RunContinuations(TaskContext context)
     {
         var hasRunAny = false;
-        // This runs before every record, so look without the lock. A call that ends just now raises Ended.
+        // This runs before every record, so check Count without the lock. If the check misses a call that is just
+        // ending, the Ended event causes another run.
         while (_completedCalls.Count > 0 && TryDequeueCompleted(out var ended))
         {
             hasRunAny = true;
@@ -162,9 +162,9 @@ internal sealed class ServiceCalls
         return hasRunAny;
     }
 
-    /// <summary>Waits until a call has ended. Only tests do that.</summary>
+    /// <summary>Blocks until a call has ended. Used only by tests.</summary>
     /// <returns>False if no call is running.</returns>
-    /// <exception cref="TimeoutException">It takes too long.</exception>
+    /// <exception cref="TimeoutException">No call ended within the timeout.</exception>
     public bool Wait(TimeSpan timeout)
     {
         lock (_completedCalls)

@@ -3,9 +3,9 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Runs one part of a topology for one partition number. Not thread-safe.</summary>
+/// <summary>Runs one subtopology for one partition number. Not thread-safe.</summary>
 /// <remarks>
-/// It does no I/O of its own: records are brought to it, and what it writes goes to its <see cref="IOutput"/>.
+/// The task does no I/O itself: the caller adds the input records, and results go to an <see cref="IOutput"/>.
 /// </remarks>
 internal sealed class StreamTask
 {
@@ -21,13 +21,13 @@ internal sealed class StreamTask
     private readonly TopicNames _names;
     private readonly ErrorHandling _errors;
 
-    /// <summary>Whether steps hold changes back although the task emits after each record.</summary>
+    /// <summary>True if some steps buffer changes, but the task must emit its results after each record.</summary>
     private readonly bool _flushesAtOnce;
 
     /// <summary>The watermark limit that was last passed to the steps.</summary>
     private long _limitMs = -1;
 
-    /// <param name="definitions">The steps of one part.</param>
+    /// <param name="definitions">The steps of one subtopology.</param>
     public StreamTask(
         Topology topology, IEnumerable<NodeDefinition> definitions, TaskContext context, ErrorHandling errors)
     {
@@ -39,22 +39,22 @@ internal sealed class StreamTask
         var isGlobal = nodes.Keys.Any(node => node is GlobalTableDefinition);
         bool IsOwnStore(string store) => isGlobal || !topology.Stores[store].IsGlobal;
         var statefulSteps = nodes.Keys.Where(node => node.Stores.Any(IsOwnStore));
-        var behindState = FindDownstreamSteps(statefulSteps);
+        var stepsAfterStores = FindDownstreamSteps(statefulSteps);
 
         // A store change can cause a service call. If the change were logged before the call has ended, reprocessing
         // the record after a failure would not repeat the call.
-        var defersAll = context.IsAtLeastOnce
-            && behindState.Any(definition => nodes.GetValueOrDefault(definition) is { MakesCalls: true });
+        var defersAllChanges = context.IsAtLeastOnce
+            && stepsAfterStores.Any(definition => nodes.GetValueOrDefault(definition) is { MakesCalls: true });
         var storeNames = nodes.Keys.SelectMany(node => node.Stores).Distinct().Where(IsOwnStore);
         foreach (var storeName in storeNames)
         {
-            CreateStore(topology.Stores[storeName], context, defersAll);
+            CreateStore(topology.Stores[storeName], context, defersAllChanges);
         }
 
         foreach (var (definition, node) in nodes)
         {
             node.Name = definition.Name;
-            node.IsBehindState = behindState.Contains(definition);
+            node.IsBehindState = stepsAfterStores.Contains(definition);
             definition.Children.ForEach(child => node.Attach(nodes[child]));
             _nodes.Add(node);
         }
@@ -68,7 +68,7 @@ internal sealed class StreamTask
 
     public TaskContext Context { get; }
 
-    /// <summary>By name.</summary>
+    /// <summary>The task's state stores, by name.</summary>
     public IReadOnlyDictionary<string, IManagedStore> Stores => _stores;
 
     public IReadOnlyCollection<TopicPartition> Partitions => _queues.Keys;
@@ -197,8 +197,8 @@ internal sealed class StreamTask
     }
 
     /// <summary>
-    /// Does what is due without a record: closes windows whose slowest source has moved on, and calls scheduled
-    /// actions.
+    /// Runs the time-driven work: closes the windows that the watermark has passed, retries service calls, and runs
+    /// scheduled actions.
     /// </summary>
     /// <returns>Whether a scheduled action was called.</returns>
     public bool Punctuate()
@@ -211,8 +211,8 @@ internal sealed class StreamTask
     }
 
     /// <summary>
-    /// Takes back what a failed <see cref="Process"/> or <see cref="Punctuate"/> has logged. The task may then only be
-    /// committed.
+    /// Rolls back the changelog entries of a failed <see cref="Process"/> or <see cref="Punctuate"/>. Afterwards, the
+    /// task may only be committed.
     /// </summary>
     /// <remarks>
     /// The task's times are not rolled back: the failed record is processed next, and would advance them again. Closed
@@ -246,19 +246,20 @@ internal sealed class StreamTask
         return hasEmitted;
     }
 
-    /// <summary>Writes the changes of its stores that wait.</summary>
+    /// <summary>Writes the buffered changes of all stores to their changelogs.</summary>
     public void WriteStores() => _changelogs.ForEach(changelog => changelog.Flush());
 
-    /// <param name="keep">
-    /// Called before the stores are closed, unless they have changes that were not written before this call.
+    /// <param name="saveStores">
+    /// Called just before the stores are closed. Skipped if a store has unwritten changes, or if closing the steps
+    /// changed a store.
     /// </param>
-    public void Close(Action? keep = null)
+    public void Close(Action? saveStores = null)
     {
         var writtenBeforeClose = _changelogs.Sum(changelog => changelog.Written);
         _nodes.ForEach(node => node.Close());
         if (!HasChanges && writtenBeforeClose == _changelogs.Sum(changelog => changelog.Written))
         {
-            keep?.Invoke();
+            saveStores?.Invoke();
         }
 
         CloseStores();
@@ -273,14 +274,14 @@ internal sealed class StreamTask
         }
     }
 
-    private void CreateStore(StoreDefinition definition, TaskContext context, bool defersAll)
+    private void CreateStore(StoreDefinition definition, TaskContext context, bool defersAllChanges)
     {
         Changelog? changelog = null;
         if (definition.IsLogged)
         {
             var topic = _names.GetChangelogTopic(definition.Name);
             changelog = new Changelog(
-                context.Output, topic, context.Id.Partition, context.MaxWaitingBytes, defersAll, context.CanUndo);
+                context.Output, topic, context.Id.Partition, context.MaxWaitingBytes, defersAllChanges, context.CanUndo);
             _changelogs.Add(changelog);
         }
 

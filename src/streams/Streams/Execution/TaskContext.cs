@@ -3,13 +3,13 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Identifies a task: a part of the topology and a partition number.</summary>
+/// <summary>Identifies a task by its subtopology and its partition number.</summary>
 internal readonly record struct TaskId(int Subtopology, int Partition)
 {
     public override string ToString() => $"{Subtopology}_{Partition}";
 }
 
-/// <summary>What the steps of one task share.</summary>
+/// <summary>The state and services that the steps of one task share.</summary>
 internal sealed class TaskContext(
     string applicationId,
     TaskId id,
@@ -25,7 +25,7 @@ internal sealed class TaskContext(
     private ConsumedRecord<byte[], byte[]>? _currentRecord;
 
     /// <summary>
-    /// The task whose turn it is on the calling thread of an application, for steps that are plain functions.
+    /// The task that the calling thread is running. Gives steps that are plain functions access to their context.
     /// </summary>
     public static TaskContext? Current
     {
@@ -44,10 +44,10 @@ internal sealed class TaskContext(
     /// <summary>The number of dropped records, by reason.</summary>
     public IReadOnlyDictionary<string, long> DroppedCounts => dropped.Counts;
 
-    /// <summary>Where its stores keep their entries.</summary>
-    public StateMemory Memory { get; init; } = new(null, 0);
+    /// <summary>Provides the storage for the entries of the task's stores.</summary>
+    public StateMemory Memory { get; init; } = new(disk: null, maxBytes: 0);
 
-    /// <summary>Bytes of changes of a store that may wait for a commit.</summary>
+    /// <summary>The maximum size of the changes that a store may buffer until the next commit.</summary>
     public long MaxWaitingBytes { get; init; }
 
     /// <summary>Whether tables hold back updates until a commit, and then emit only the last one of each key.</summary>
@@ -73,14 +73,14 @@ internal sealed class TaskContext(
 
     public IEnumerable<IStateStore> Stores => _stores.Values;
 
-    /// <summary>Where the current record comes from; null for what a punctuation writes.</summary>
+    /// <summary>The partition and offset of the current record; null within a punctuation.</summary>
     public (TopicPartition Partition, long Offset)? Source { get; set; }
 
-    /// <summary>Whether a step of a table computes with the value that the current record replaces.</summary>
+    /// <summary>True while a table step evaluates the old value, which the current record replaces.</summary>
     public bool IsOnOldValue { get; set; }
 
     /// <summary>
-    /// The record that the task works on, as it was read, with bytes of its own; null within a punctuation.
+    /// The raw record being processed, copied out of the consumer's shared buffer; null within a punctuation.
     /// </summary>
     public ConsumedRecord<byte[], byte[]>? CurrentRecord
     {
@@ -97,7 +97,7 @@ internal sealed class TaskContext(
         }
     }
 
-    /// <summary>The time of the current record; that of the call, for what a punctuation writes.</summary>
+    /// <summary>The timestamp of the current record, or within a punctuation, the time of the punctuation.</summary>
     public long RecordTimeMs { get; set; }
 
     /// <summary>The latest time of all records so far; -1 before the first.</summary>
@@ -110,7 +110,7 @@ internal sealed class TaskContext(
     public Dictionary<string, long> EmittedUntilMs { get; } = [];
 
     /// <summary>
-    /// The latest times that steps have seen, each of its own records. They are kept with the offsets too.
+    /// The highest timestamp that each step has seen. These times are also committed with the offsets.
     /// </summary>
     public StepTimes StepTimes { get; } = new();
 
@@ -140,7 +140,8 @@ internal sealed class TaskContext(
     }
 
     /// <summary>
-    /// Sets <see cref="CurrentRecord"/> without a copy, which only failures and calls of services need.
+    /// Sets <see cref="CurrentRecord"/> without copying its bytes. The copy is made on demand, because only error
+    /// handling and service calls need it.
     /// </summary>
     public void SetBorrowedRecord(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) =>
         _borrowedRecord = record;

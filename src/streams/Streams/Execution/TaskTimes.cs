@@ -31,7 +31,7 @@ internal static class TaskTimes
     /// </summary>
     private const int MaxLength = 4000;
 
-    /// <param name="partitionTimeMs">The latest time of the partition whose offset it is.</param>
+    /// <param name="partitionTimeMs">The highest timestamp of the partition whose offset is being committed.</param>
     public static string Write(TaskContext context, long partitionTimeMs)
     {
         var text = new StringBuilder(FormatEntry(StreamTime, context.StreamTimeMs));
@@ -56,7 +56,7 @@ internal static class TaskTimes
     }
 
     /// <summary>Restores the committed times, if they are later than those that the task already has.</summary>
-    /// <returns>The latest time of the partition whose offset it is; -1 where it is not known.</returns>
+    /// <returns>The time of the partition for which the metadata was committed; -1 if unknown.</returns>
     public static long Read(string text, TaskContext context)
     {
         var streamTimeMs = -1L;

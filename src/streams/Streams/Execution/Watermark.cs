@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>How far the writers of a partition were at one moment.</summary>
+/// <summary>A snapshot of the times that the writers of a partition (the upstream tasks) have reached.</summary>
 /// <param name="EndOffset">All records that the writers had written are below this offset.</param>
 /// <param name="TimesMs">The time of each writer, indexed by its partition number. Never empty.</param>
 internal sealed record WriterTimes(long EndOffset, IReadOnlyList<long> TimesMs);
@@ -26,7 +26,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     /// </summary>
     private const int MaxReports = 64;
 
-    /// <summary>The oldest first. Also the lock for itself.</summary>
+    /// <summary>The reports that are not applied yet, oldest first. Lock the list to access it.</summary>
     private readonly List<WriterTimes> _reports = [];
     private readonly Dictionary<int, long> _latestRecordMsByWriter = [];
     private long[] _reportedMsByWriter = [];
@@ -49,12 +49,12 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     /// </summary>
     public long NextMs { get; private set; } = -1;
 
-    /// <summary>Null while the watermark holds nothing back.</summary>
+    /// <summary>The task's progress while the watermark is behind the task's stream time; otherwise null.</summary>
     public HeldBack? Held => _heldBack;
 
     /// <summary>
-    /// Whether the times of many unread records are being read. Windows that the task opened meanwhile would all stay
-    /// in memory.
+    /// Whether a lookahead is running, which scans the timestamps of a large backlog of unread records. The task should
+    /// wait, because every window that it opened in the meantime would stay in memory.
     /// </summary>
     public bool AwaitsLookahead
     {
@@ -76,16 +76,16 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     /// <returns>The latest time of its writer.</returns>
     public long Observe(int writer, long timeMs)
     {
-        ref var sentMs =
+        ref var writerTimeMs =
             ref CollectionsMarshal.GetValueRefOrAddDefault(_latestRecordMsByWriter, writer, out var isKnown);
-        var beforeMs = isKnown ? sentMs : -1;
-        sentMs = Math.Max(beforeMs, timeMs);
-        if (beforeMs <= NextMs && timeMs > NextMs)
+        var previousTimeMs = isKnown ? writerTimeMs : -1;
+        writerTimeMs = Math.Max(previousTimeMs, timeMs);
+        if (previousTimeMs <= NextMs && timeMs > NextMs)
         {
             AdvanceToSlowestWriter();
         }
 
-        return sentMs;
+        return writerTimeMs;
     }
 
     public void Update(WriterTimes report)

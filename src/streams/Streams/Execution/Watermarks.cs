@@ -3,7 +3,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// Holds the windows of one task open for the slowest task that writes to it through a <see cref="TimedTopic"/>.
+/// The watermarks of one task. They keep a window open until the slowest upstream task that writes to this task through
+/// a <see cref="TimedTopic"/> has passed the window.
 /// </summary>
 /// <param name="topics">
 /// The topology's timed topics. Empty if one task runs the whole topology, because that task processes records in
@@ -13,7 +14,7 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
 {
     private volatile Watermark[] _all = [];
 
-    /// <summary>One watermark for each timed topic that the task reads. Replaced, never changed.</summary>
+    /// <summary>One watermark for each timed topic that the task reads. The list is copy-on-write.</summary>
     public IReadOnlyList<Watermark> All => _all;
 
     /// <summary>
@@ -26,13 +27,13 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     public long WriterMs { get; set; } = -1;
 
     /// <summary>
-    /// The time against which the current record is judged late. Its own writer's earlier records count, as in live
-    /// processing; faster writers do not.
+    /// The time that decides whether the current record is late. As in live processing, earlier records of the same
+    /// writer can make it late. Records of other, faster writers cannot.
     /// </summary>
     public long LateLimitMs => Math.Max(LimitMs, WriterMs);
 
     /// <summary>
-    /// Whether the task should take no record for now, as <see cref="Watermark.AwaitsLookahead"/> says.
+    /// Whether the task should pause because <see cref="Watermark.AwaitsLookahead"/> is set on any watermark.
     /// </summary>
     public bool AwaitLookahead => Array.Exists(_all, static watermark => watermark.AwaitsLookahead);
 
@@ -79,7 +80,7 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
         return lowestMs;
     }
 
-    /// <summary>The numbers of the topics whose records reach a topic.</summary>
+    /// <summary>Returns the numbers of the timed topics that feed records into the given topic.</summary>
     public IReadOnlySet<int> GetUpstreamTopicNumbers(TimedTopic topic) =>
         topics.Where(topic.IsFedBy).Select(other => other.Number).ToHashSet();
 }

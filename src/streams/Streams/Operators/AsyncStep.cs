@@ -3,8 +3,7 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Calls a service for each record. Records with equal keys have their calls one after the other, and so keep their
-/// order.
+/// Calls a service for each record. The calls for records with equal keys run sequentially, to preserve their order.
 /// </summary>
 internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls options,

@@ -9,6 +9,7 @@ namespace Milena.Streams;
 internal sealed record ForeignKeySerdes<TKey, TValue, TOtherKey>(
     ISerde<TKey> Keys, ISerde<TValue> Values, ISerde<TOtherKey> OtherKeys, string Topic)
 {
+    // The suffixes stand for primary key, value hash and foreign key.
     public SerdeBytes<TKey> CreateKeys() => new(Keys, Topic + "-pk", isKey: true);
 
     public SerdeBytes<TValue> CreateValues() => new(Values, Topic + "-vh", isKey: false);
@@ -38,7 +39,7 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
     }
 
     /// <summary>Subscribes an existing entry again, and requests a response even if it has no partner.</summary>
-    /// <returns>False if it has no foreign key, and so gets no response.</returns>
+    /// <returns>False if the entry has no foreign key, so that no response will arrive.</returns>
     public bool TryResubscribe(in Record<TKey, TValue> entry)
     {
         var key = Maybe.Of(foreignKey(entry.Key, entry.Value));
@@ -72,7 +73,7 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         var subscribes = newForeignKey.Has || needsLeftResult;
         if (unsubscribes)
         {
-            // Only the last message of a change gets a response.
+            // One change must produce only one response. If a new subscription follows, that one requests it.
             var kind = subscribes ? SubscriptionKind.Forget : SubscriptionKind.ForgetAndRespond;
             SendSubscription(record, oldForeignKey, kind, hash);
         }
@@ -164,13 +165,13 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
     private static byte[] GetPrefixUpperBound(byte[] prefix)
     {
         var last = prefix.AsSpan().LastIndexOfAnyExcept((byte)0xff);
-        var after = prefix[..(last + 1)];
-        after[last]++;
-        return after;
+        var upperBound = prefix[..(last + 1)];
+        upperBound[last]++;
+        return upperBound;
     }
 }
 
-/// <summary>Remembers which entries refer to a key.</summary>
+/// <summary>Stores or deletes each incoming subscription, and then forwards it to the responder.</summary>
 internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOtherKey> subscribers)
     : Operator<TOtherKey, ForeignKeySubscription<TKey>, TOtherKey, ForeignKeySubscription<TKey>>
 {
@@ -199,15 +200,15 @@ internal sealed class ForeignKeyReceive<TKey, TOtherKey>(Subscribers<TKey, TOthe
 }
 
 /// <summary>Responds to a subscription with the value of its foreign key.</summary>
-internal sealed class ForeignKeyResponder<TKey, TOtherKey, TOther>(ValueGetter<TOtherKey, TOther> others)
+internal sealed class ForeignKeyResponder<TKey, TOtherKey, TOther>(ValueGetter<TOtherKey, TOther> otherTable)
     : Operator<TOtherKey, ForeignKeySubscription<TKey>, TKey, SubscriptionResponse<TOther>>
 {
-    public override void Open(TaskContext context) => others.Open(context);
+    public override void Open(TaskContext context) => otherTable.Open(context);
 
     public override void Receive(in Record<TOtherKey, ForeignKeySubscription<TKey>> record)
     {
         var subscription = record.Value;
-        var found = record.HasKey ? others.Get(record.Key) : default;
+        var found = record.HasKey ? otherTable.Get(record.Key) : default;
         var isUnmatched = subscription.Kind == SubscriptionKind.RespondIfFound && !found.Has;
         if (subscription.Kind == SubscriptionKind.Forget || isUnmatched)
         {
@@ -300,8 +301,9 @@ internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
     }
 
     /// <summary>
-    /// The dropped response would have deleted the old result. The new value may get no response if it has no partner
-    /// either, so it subscribes again. Without a foreign key it cannot subscribe, and has no result.
+    /// Handles a dropped response that would have deleted the old result. If the entry's new value has no match either,
+    /// no further response may arrive, and the old result would remain. So the entry subscribes again to force a
+    /// response. If the entry is gone or has no foreign key, the result is deleted here.
     /// </summary>
     private void ResubscribeOrDeleteResult(in Record<TKey, SubscriptionResponse<TOther>> response, Maybe<TValue> value)
     {

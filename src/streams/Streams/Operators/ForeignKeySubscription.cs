@@ -32,7 +32,7 @@ internal enum SubscriptionKind : byte
 internal readonly record struct ForeignKeySubscription<TKey>(
     UInt128? Hash, SubscriptionKind Kind, TKey Key, int? Partition);
 
-/// <summary>What the other table has for an entry.</summary>
+/// <summary>The response to a subscription: the other table's value for the foreign key, if it has one.</summary>
 /// <param name="Hash">As in the <see cref="ForeignKeySubscription{TKey}"/>.</param>
 /// <param name="Partition">
 /// As in the <see cref="ForeignKeySubscription{TKey}"/>. It routes the response, and is not serialized.
@@ -118,7 +118,7 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
     public ForeignKeySubscription<TKey> Read(ReadOnlySpan<byte> bytes)
     {
         var hasPartition = SubscriptionFormat.ReadVersion(bytes, latest: 1) > 0;
-        var offset = 2;
+        var offset = 2; // After the version and the kind.
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
         var keyEnd = hasPartition ? bytes.Length - sizeof(int) : bytes.Length;
         var key = _keys.Read(bytes[offset..keyEnd]);
@@ -154,7 +154,7 @@ internal sealed class SubscriptionResponseSerde<TValue>(ISerde<TValue> values, s
     public SubscriptionResponse<TValue> Read(ReadOnlySpan<byte> bytes)
     {
         _ = SubscriptionFormat.ReadVersion(bytes, latest: 0);
-        var offset = 1;
+        var offset = 1; // After the version.
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
         var value = offset == bytes.Length ? default : new Maybe<TValue>(_values.Read(bytes[offset..]));
         return new SubscriptionResponse<TValue>(hash, value, Partition: null);

@@ -6,16 +6,16 @@ internal abstract class Node
     public string Name { get; set; } = "";
 
     /// <summary>
-    /// Whether an earlier step of the task has a store, so that the same input may not bring this step the same records
-    /// again.
+    /// Whether an upstream step of the task has a store. If so, reprocessing the same input may send this step
+    /// different records.
     /// </summary>
     public bool IsBehindState { get; set; }
 
-    /// <summary>Whether it calls a service, and forwards the result after its record has been processed.</summary>
+    /// <summary>Whether the step calls a service asynchronously, and forwards the result later.</summary>
     public virtual bool MakesCalls => false;
 
     /// <summary>
-    /// Whether it holds changes back until <see cref="Flush"/>, even in a task whose tables emit each update at once.
+    /// Whether the step always buffers changes until <see cref="Flush"/>, even if the task's tables do not.
     /// </summary>
     public virtual bool HoldsChanges => false;
 
@@ -34,7 +34,7 @@ internal abstract class Node
     }
 
     /// <summary>Forwards the updates that this step has held back.</summary>
-    /// <returns>Whether there was something.</returns>
+    /// <returns>Whether any update was forwarded.</returns>
     public virtual bool Flush() => false;
 
     public virtual void Close()

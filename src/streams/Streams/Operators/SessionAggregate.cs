@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>What an aggregate over sessions does with its records.</summary>
+/// <summary>The functions and settings of a session aggregation.</summary>
 /// <param name="Store">The name of its store.</param>
 /// <param name="Initial">The initial aggregate of a session. If it has no value, the first record provides it.</param>
 /// <param name="Merge">
@@ -64,7 +64,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
             {
                 try
                 {
-                    ForwardChange(headers, key, value, default);
+                    ForwardChange(headers, key, value, old: default);
                 }
                 catch (Exception e) when (e is not StreamsException)
                 {
@@ -116,18 +116,19 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
             neighbours = _store.Find(key, fromMs, toMs);
         }
 
-        // A session of one instant can only replace itself, and is overwritten without a deletion.
+        // Delete the sessions that were merged. If the new session has zero length, it can only replace a session with
+        // the same window, which the Put below overwrites.
         if (session.StartMs != session.EndMs)
         {
             foreach (var (window, value) in neighbours)
             {
                 _store.Put(key, window, default, timeMs);
-                EmitUpdate(record, window, default, new Maybe<TResult>(value));
+                EmitUpdate(record, window, value: default, old: new Maybe<TResult>(value));
             }
         }
 
         _store.Put(key, session, result, timeMs);
-        EmitUpdate(record, session, result, default);
+        EmitUpdate(record, session, result, old: default);
     }
 
     private void EmitUpdate(

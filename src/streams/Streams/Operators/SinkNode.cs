@@ -3,8 +3,8 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Chooses the partition of a record that is written; null leaves it to the key.</summary>
-/// <param name="partitions">How many the topic has.</param>
+/// <summary>Chooses the partition of an output record. Return null to partition by key.</summary>
+/// <param name="partitions">The partition count of the topic.</param>
 public delegate int? StreamPartitioner<in TKey, in TValue>(string topic, TKey key, TValue value, int partitions);
 
 internal sealed class SinkNode<TKey, TValue>(
@@ -47,11 +47,11 @@ internal sealed class SinkNode<TKey, TValue>(
         return partitioner?.Invoke(topic, record.Key, record.Value, _output.PartitionsOf(topic));
     }
 
-    /// <summary>All windows of a key lie in one partition, so that the next application finds them together.</summary>
+    /// <summary>Partitions by the key without its window, so that all windows of a key go to one partition.</summary>
     private int? PartitionByInnerKey(string topic, TKey key)
     {
         _keyBuffer.ResetWrittenCount();
         _windowedKeys!.WriteKey(key, _keyBuffer);
-        return Partitioners.Murmur2(topic, _keyBuffer.WrittenSpan, true, _output.PartitionsOf(topic));
+        return Partitioners.Murmur2(topic, _keyBuffer.WrittenSpan, hasKey: true, _output.PartitionsOf(topic));
     }
 }

@@ -2,10 +2,10 @@ namespace Milena.Streams;
 
 /// <summary>Aggregates over sliding windows.</summary>
 /// <remarks>
-/// As a window slides along, its aggregate changes only where a record enters or leaves. So the aggregate is a step
-/// function of the window's start, and the store holds the first window of each step that is not empty (KIP-450). A
-/// record at time t counts for the starts from t - difference to t. To add it, the steps are cut at both ends of that
-/// range, and each step inside is updated. No records need to be stored.
+/// As a window slides, its aggregate changes only when a record enters or leaves it. In this class, a "step" is a range
+/// of window start times that all have the same aggregate. The store holds the first window of each non-empty step
+/// (KIP-450), and no records. A record at time t belongs to the windows that start from t - differenceMs to t. To add
+/// the record, the steps are split at both ends of that range, and each step inside the range is updated.
 /// </remarks>
 internal sealed class SlidingAggregate<TKey, TValue, TResult>(
     WindowedAggregation<TKey, TValue, TResult> aggregation, long differenceMs, long graceMs)
@@ -13,20 +13,21 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
 {
     private const string WindowClosedReason = "its window is closed";
 
-    // A field, so that a record allocates no list.
+    // Reused, to avoid allocating a list for each record.
     private readonly List<Step> _steps = [];
 
     private enum StepKind
     {
+        /// <summary>A step that is already in the store.</summary>
         Stored,
 
-        /// <summary>Was empty, and so was not stored.</summary>
+        /// <summary>A step that had no records so far, and therefore is not in the store.</summary>
         Gap,
 
-        /// <summary>Begins where the record enters.</summary>
+        /// <summary>A new step that starts with the first window that contains the record.</summary>
         Entry,
 
-        /// <summary>Begins where the record has left, and so keeps its aggregate.</summary>
+        /// <summary>A new step that starts just after the record, so the record is not added to it.</summary>
         Exit,
     }
 
@@ -56,7 +57,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
         {
             if (kind == StepKind.Exit)
             {
-                StoreAndEmit(record, startMs, aggregate, default);
+                StoreAndEmit(record, startMs, aggregate, old: default);
             }
             else if (IsWindowClosed(startMs))
             {
@@ -72,7 +73,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
     protected override long LastStartBefore(long closedUntilMs) =>
         closedUntilMs <= SizeMs ? -1 : closedUntilMs - SizeMs - 1;
 
-    // The order of one record's updates is visible downstream, so both orders are those that Kafka Streams shows.
+    // Downstream steps see the order of one record's updates, so both comparisons match the order of Kafka Streams.
     private static int CompareEmitOrder(Step left, Step right) =>
         (left.Kind, -left.StartMs).CompareTo((right.Kind, -right.StartMs));
 
@@ -84,7 +85,8 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
     }
 
     /// <summary>
-    /// The aggregate of the window with this start, from the last stored window that starts no later.
+    /// Returns the aggregate of the window at <paramref name="startMs"/>, given the last stored window that starts at
+    /// or before it. The window is empty if even the newest record of that stored window precedes it.
     /// </summary>
     private static Stamped<TResult> GetAggregateAt(long startMs, in Stamped<TResult> stored) =>
         stored.TimestampMs >= startMs ? stored : default;
@@ -95,7 +97,7 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
     private void CollectAffectedSteps(TKey key, long entryMs, long exitMs)
     {
         _steps.Clear();
-        // A window that starts more than its size before the entry shares no record with the windows from there on.
+        // Windows that start before entryMs - SizeMs do not overlap the affected windows, so they are not read.
         var stored = Store.Fetch(
             key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.GetFirstVisibleMs(Context.Watermarks)), exitMs);
         Stamped<TResult> atEntry = default;
@@ -115,8 +117,8 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(
             }
         }
 
-        // A stored aggregate has the timestamp of its latest record. Once that has left, the window is empty until the
-        // next stored step.
+        // A stored aggregate has the timestamp of its newest record. Windows that start after that timestamp are empty,
+        // up to the next stored step.
         var gapMs = atEntry.TimestampMs + 1;
         if (atEntry.Has && gapMs >= entryMs && gapMs < exitMs)
         {

@@ -25,6 +25,7 @@ internal sealed class WithKeys<TKey, TValue> : Operator<TKey, TValue, TKey, TVal
     }
 }
 
+/// <param name="keeps">True to forward the records that match the predicate; false to forward the others.</param>
 internal sealed class Filter<TKey, TValue>(Func<TKey, TValue, bool> predicate, bool keeps)
     : Operator<TKey, TValue, TKey, TValue>
 {
@@ -101,7 +102,8 @@ internal sealed class ForEach<TKey, TValue>(Action<TKey, TValue> action) : Recei
 }
 
 /// <summary>
-/// Gives a record to the first child whose condition holds. A child without one takes all that is left.
+/// Forwards a record to the first child whose condition holds. A null condition is the default branch, which always
+/// matches.
 /// </summary>
 internal sealed class Branch<TKey, TValue>(IReadOnlyList<Func<TKey, TValue, bool>?> conditions)
     : Operator<TKey, TValue, TKey, TValue>

@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Keeps the records of one side of a join, for partners that come later.</summary>
+/// <summary>Stores the records of one side of a join, so that later records of the other side can match them.</summary>
 internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TValue, TKey, TValue>
 {
     private JoinWindowStore<TKey, TValue> _store = null!;
@@ -26,7 +26,8 @@ internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TV
 }
 
 /// <summary>
-/// One side of a join of two streams: looks for each record's partners among those that the other side has kept.
+/// One side of a join of two streams. Searches the other side's store for each record's partners: the records with the
+/// same key and a timestamp within the join window.
 /// </summary>
 /// <param name="otherStoreName">The store of the other side.</param>
 /// <param name="unmatchedStoreName">The store of records that wait for a partner; null if none wait.</param>
@@ -111,7 +112,8 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     }
 
     /// <summary>
-    /// Emits the record's pairs. Results of the windows that its timestamp closes are older, and so come first.
+    /// Emits a result for each of the record's partners. If the record's timestamp closes windows, their unmatched
+    /// records are emitted first, because they are older.
     /// </summary>
     private Outcome EmitMatches(in Record<TKey, TValue> record)
     {

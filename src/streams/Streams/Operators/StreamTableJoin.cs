@@ -5,8 +5,8 @@ namespace Milena.Streams;
 /// </summary>
 /// <param name="keyOf">The table's key for a record with a value.</param>
 /// <param name="isLeft">Whether records without a partner are emitted too.</param>
-/// <param name="buffer">The store in which records wait for late changes of the table; null if they do not.</param>
-/// <param name="graceMs">How long they wait, in stream time.</param>
+/// <param name="buffer">The name of the store in which records wait for late table updates; null for no wait.</param>
+/// <param name="graceMs">How long records wait in the buffer, in stream time.</param>
 internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TResult>(
     ValueGetter<TTableKey, TTableValue> table,
     Func<Record<TKey, TValue>, Maybe<TTableKey>> keyOf,

@@ -37,8 +37,9 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
             EmitOldestEntry();
         }
 
-        // Skip the limits while the oldest entry only waits for a slower writer. They are sized for live processing;
-        // when old data is read, the buffer holds all windows from the slowest writer on.
+        // Do not enforce the size limits while the oldest entry is due and only a slower upstream task delays it. The
+        // limits are sized for live processing. When old data is read, the buffer must hold all windows that the
+        // slowest upstream task has not yet passed.
         while (IsFull && _buffer.FirstTimeMs > _latestMs - waitMs)
         {
             if (config.WhenFull == BufferFullStrategy.ShutDown)

@@ -14,7 +14,7 @@ internal enum JoinKind
 /// <param name="isThis">Whether this is the side on which the join was called.</param>
 /// <param name="join">Takes this side's value first.</param>
 internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
-    JoinedView<TKey, TResult> view, ValueGetter<TKey, TOther> others, JoinKind kind, bool isThis,
+    JoinedView<TKey, TResult> view, ValueGetter<TKey, TOther> otherTable, JoinKind kind, bool isThis,
     Func<TKey, Maybe<TValue>, Maybe<TOther>, TResult> join) : Operator<TKey, Change<TValue>, TKey, Change<TResult>>
 {
     private TaskContext _context = null!;
@@ -28,7 +28,7 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
     public override void Open(TaskContext context)
     {
         _context = context;
-        others.Open(context);
+        otherTable.Open(context);
     }
 
     public override void Receive(in Record<TKey, Change<TValue>> record)
@@ -46,7 +46,7 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
             return;
         }
 
-        var other = others.Get(record.Key);
+        var other = otherTable.Get(record.Key);
         var hasOrHadValue = change.New.Has || change.Old.Has;
         var changesUnmatchedResult = EmitsUnmatched && hasOrHadValue;
         if (!other.Has && !changesUnmatchedResult)
@@ -63,8 +63,8 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
 
     private Maybe<TResult> JoinValues(TKey key, Maybe<TValue> value, Maybe<TOther> other)
     {
-        var isOtherEnough = other.Has && OtherSideEmitsUnmatched;
-        if (!value.Has && !isOtherEnough)
+        var hasResultFromOtherAlone = other.Has && OtherSideEmitsUnmatched;
+        if (!value.Has && !hasResultFromOtherAlone)
         {
             return default;
         }
@@ -116,19 +116,19 @@ internal sealed class JoinedView<TKey, TValue>(
 
 /// <summary>Joins values of two tables when they are looked up.</summary>
 internal sealed class JoinGetter<TKey, TValue, TOther, TResult>(
-    ValueGetter<TKey, TValue> values, ValueGetter<TKey, TOther> others, JoinKind kind,
+    ValueGetter<TKey, TValue> thisTable, ValueGetter<TKey, TOther> otherTable, JoinKind kind,
     Func<TKey, Maybe<TValue>, Maybe<TOther>, TResult> join) : ValueGetter<TKey, TResult>
 {
     public override void Open(TaskContext context)
     {
-        values.Open(context);
-        others.Open(context);
+        thisTable.Open(context);
+        otherTable.Open(context);
     }
 
     public override Stamped<TResult> Get(TKey key)
     {
-        var value = values.Get(key);
-        var other = others.Get(key);
+        var value = thisTable.Get(key);
+        var other = otherTable.Get(key);
         var hasResult = kind switch
         {
             JoinKind.Inner => value.Has && other.Has,

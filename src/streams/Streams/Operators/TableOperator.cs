@@ -10,7 +10,8 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut>
     : Operator<TKeyIn, TValueIn, TKeyOut, Change<TValueOut>>
 {
     /// <summary>
-    /// In the order of each key's first change, since no entry is removed alone. Null if changes are emitted at once.
+    /// The buffered change of each key; null if changes are emitted at once. Entries are never removed individually,
+    /// so the dictionary enumerates them in insertion order.
     /// </summary>
     private Dictionary<Maybe<TKeyOut>, Record<TKeyOut, Change<TValueOut>>>? _pendingChanges;
 
@@ -52,7 +53,7 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut>
             old = pending.Value.Old;
             if (typeof(TKeyOut) == typeof(string))
             {
-                // Keep the first of equal strings, so that the later ones do not survive a garbage collection.
+                // Reuse the buffered string instance, so that the new, equal instance can be collected early.
                 key = pending.MaybeKey;
             }
         }

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>Makes a table of a topic.</summary>
+/// <summary>Converts the records of a topic to changes of a table.</summary>
 internal sealed class TableSource<TKey, TValue>(SourceView<TKey, TValue> view)
     : Operator<TKey, TValue, TKey, Change<TValue>>
 {
@@ -60,8 +60,8 @@ internal sealed class GlobalTableSource<TKey, TValue>(string store) : Receiver<T
     }
 }
 
-/// <summary>Makes a table whose values are computed from another's, or left out.</summary>
-/// <param name="store">Null if it keeps none of its own.</param>
+/// <summary>Derives a table from another table by mapping or filtering its values.</summary>
+/// <param name="store">The name of the derived table's store; null if it has none.</param>
 /// <param name="skipsRedundantTombstones">
 /// Whether to drop a change that has neither an old nor a new value. This is possible only if old values are sent.
 /// </param>
@@ -128,7 +128,7 @@ internal sealed class TableToStream<TKey, TValue> : Operator<TKey, Change<TValue
     public override void Receive(in Record<TKey, Change<TValue>> record) => Forward(record.With(record.Value.New));
 }
 
-/// <summary>Gives a table's entries to the groups that they belong to now and belonged to before.</summary>
+/// <summary>Turns a table change into a removal from the entry's old group and an addition to its new group.</summary>
 internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(
     Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select)
     : Operator<TKey, Change<TValue>, TNewKey, Change<TNewValue>>
@@ -158,12 +158,12 @@ internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(
 
         if (oldKey.Has)
         {
-            ForwardChange(record, oldKey, default, oldValue);
+            ForwardChange(record, oldKey, value: default, oldValue);
         }
 
         if (newKey.Has)
         {
-            ForwardChange(record, newKey, newValue, default);
+            ForwardChange(record, newKey, newValue, old: default);
         }
     }
 

@@ -22,14 +22,14 @@ internal abstract class TableView<TKey, TValue>
     public abstract ValueGetter<TKey, TValue> CreateGetter();
 }
 
-/// <summary>Looks values of a table up.</summary>
+/// <summary>Looks up the values of a table by key.</summary>
 internal abstract class ValueGetter<TKey, TValue>
 {
     public abstract void Open(TaskContext context);
 
     public abstract Stamped<TValue> Get(TKey key);
 
-    /// <summary>The value that held at a time; the latest one where no history is kept.</summary>
+    /// <summary>Returns the key's value at the given time, or its latest value if the table has no history.</summary>
     public virtual Stamped<TValue> GetAsOf(TKey key, long timestampMs) => Get(key);
 }
 
@@ -61,7 +61,7 @@ internal class StoredView<TKey, TValue>(string store, bool isVersioned = false) 
 }
 
 /// <summary>A table that is read from a topic. It gets a store only when a step needs one.</summary>
-/// <param name="addStore">Called once.</param>
+/// <param name="addStore">Adds the store to the topology. Called at most once.</param>
 internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bool isVersioned = false)
     : StoredView<TKey, TValue>(store, isVersioned)
 {

@@ -3,7 +3,7 @@ namespace Milena.Streams;
 /// <summary>The parts of a windowed aggregation that do not depend on the kind of window.</summary>
 /// <param name="Store">The name of its store.</param>
 /// <param name="Add">
-/// Gets no aggregate for a window's first record. Returns the new aggregate and the one that it started from.
+/// Adds a record to a window's aggregate, which is absent for the first record. Returns the new and the old aggregate.
 /// </param>
 internal sealed record WindowedAggregation<TKey, TValue, TResult>(
     WindowedView<TKey, TResult> View,
@@ -19,14 +19,14 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
     private long _latestMs = -1;
     private long _expiredBeforeMs;
 
-    /// <summary>Windows that begin up to here have been emitted as closed ones.</summary>
+    /// <summary>The final results of all windows that start at or before this time have been emitted.</summary>
     private long _emittedStartMs = -1;
 
     protected WindowStore<TKey, TResult> Store { get; private set; } = null!;
 
     protected TaskContext Context { get; private set; } = null!;
 
-    /// <summary>From a window's beginning to its end.</summary>
+    /// <summary>The length of a window.</summary>
     protected long SizeMs => sizeMs;
 
     /// <summary>Windows that end before this time are closed for the current record.</summary>
@@ -58,6 +58,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
 
     public sealed override void CloseDue(long limitMs) => CloseDueWindows(limitMs, []);
 
+    /// <summary>Checks that the record has what this kind of window needs.</summary>
     /// <returns>False if the record was dropped and counted.</returns>
     protected abstract bool Takes(in Record<TKey, TValue> record);
 
@@ -116,7 +117,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
         {
             try
             {
-                ForwardChange(headers, key, value, default);
+                ForwardChange(headers, key, value, old: default);
             }
             catch (Exception e) when (e is not StreamsException)
             {
@@ -143,7 +144,8 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
 
 /// <summary>Aggregates over windows that start at regular intervals.</summary>
 /// <param name="firstStartFor">
-/// The beginning of the earliest window that a time lies in; later than the time where there is none.
+/// Returns the start of the earliest window that contains a timestamp. If no window does, the result is greater than
+/// the timestamp.
 /// </param>
 internal sealed class WindowAggregate<TKey, TValue, TResult>(
     WindowedAggregation<TKey, TValue, TResult> aggregation,

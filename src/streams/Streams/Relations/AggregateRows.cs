@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>One result for each group that has rows. A group's value is its number of rows, and its state.</summary>
+/// <summary>Emits one result for each non-empty group. Stores each group's row count and aggregator state.</summary>
 internal sealed class AggregateRows<T, TState, TResult>(
     RowOutput<TResult> output,
     string store,
@@ -13,7 +13,9 @@ internal sealed class AggregateRows<T, TState, TResult>(
     bool isAppendOnly)
     : GroupedStep<T, AggregateRows<T, TState, TResult>.Group, TResult>(output, store, key)
 {
-    /// <summary>The multisets of <see cref="GroupValues"/> begin at 0.</summary>
+    /// <summary>
+    /// The key suffix of a group's state. Negative, because the multisets of <see cref="GroupValues"/> use 0 and up.
+    /// </summary>
     private const int StateSlot = -1;
 
     /// <summary>Estimates the memory of a decoded state from its stored length.</summary>
@@ -70,7 +72,8 @@ internal sealed class AggregateRows<T, TState, TResult>(
     {
         var value = Store.ValueBuffer;
         value.ResetWrittenCount();
-        // Without removals the row count is not needed, and a constant lets an unchanged state stay unwritten.
+        // An append-only relation does not need the row count. Storing a constant avoids a write when only the count
+        // has changed.
         var rowCount = isAppendOnly ? 1 : group.Rows;
         StateBytes.WriteNumber(value, rowCount);
         _states.WriteTo(group.State, value);
@@ -133,8 +136,8 @@ internal sealed class AggregateRows<T, TState, TResult>(
     }
 }
 
-/// <summary>Numbers the rows of each group from 1. A removal takes the highest number back.</summary>
-/// <param name="onlyFirst">Whether only the first row is wanted, of a relation that never loses rows.</param>
+/// <summary>Numbers the rows of each group from 1. Removing a row retracts the highest number.</summary>
+/// <param name="onlyFirst">Whether to emit only the first row of each group. For append-only relations.</param>
 internal sealed class NumberRows<T, TResult>(
     RowOutput<TResult> output, string store, GroupKey<T> key, Func<T, long, TResult> select, bool onlyFirst)
     : GroupedStep<T, byte[], TResult>(output, store, key)
@@ -160,7 +163,7 @@ internal sealed class NumberRows<T, TResult>(
 
     protected override void Save(byte[] group)
     {
-        // Each change has stored its count.
+        // Nothing to save: Apply writes each new count to the store.
     }
 }
 

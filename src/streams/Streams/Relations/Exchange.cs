@@ -7,8 +7,9 @@ namespace Milena.Streams;
 /// Sends each change to the task of its key, and each watermark to all tasks, through a repartition topic.
 /// </summary>
 /// <remarks>
-/// A record has many entries, because a change is much smaller than the cost of a record. The task that adds a row also
-/// removes it, so both changes arrive in order. The fields of an entry, encoded by <see cref="StateBytes"/>:
+/// Many entries are batched into one record, because a change is much smaller than the overhead of a record. A row is
+/// removed by the same task that added it, so the two changes arrive in order. The fields of an entry, encoded by
+/// <see cref="StateBytes"/>:
 /// <code>
 /// change     count (never 0)  event time       row
 /// watermark  0                writer's number  watermark
@@ -39,7 +40,7 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
         _keyBuffer.ResetWrittenCount();
         key.Write(row, _keyBuffer);
         using var bytes = _rows.Write(row);
-        var partition = Partitioners.Murmur2(topic, _keyBuffer.WrittenSpan, true, partitions) ?? 0;
+        var partition = Partitioners.Murmur2(topic, _keyBuffer.WrittenSpan, hasKey: true, partitions) ?? 0;
         var entries = GetBatchWithRoom(partition, bytes.Span.Length);
         StateBytes.WriteNumber(entries, count);
         StateBytes.WriteNumber(entries, _context.RecordTimeMs);
@@ -50,8 +51,8 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
     {
         for (var partition = 0; partition < partitions; partition++)
         {
-            var entries = GetBatchWithRoom(partition, 0);
-            StateBytes.WriteNumber(entries, 0);
+            var entries = GetBatchWithRoom(partition, bytes: 0);
+            StateBytes.WriteNumber(entries, 0); // A count of 0 marks a watermark entry.
             StateBytes.WriteNumber(entries, _context.Id.Partition);
             StateBytes.WriteNumber(entries, watermarkMs);
         }
@@ -98,7 +99,8 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
 
 /// <summary>Reads the records of <see cref="ExchangeWriter{T}"/>. Its watermark is the lowest of all writers.</summary>
 /// <remarks>
-/// A task that starts waits for a new watermark of each writer. That delays only the removal of state.
+/// After a task starts, its watermark does not advance until every writer has sent a new one. This only delays the
+/// removal of expired state.
 /// </remarks>
 internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int writers, ISerde<T> rows)
     : RelationSource<int, byte[], T>(output)

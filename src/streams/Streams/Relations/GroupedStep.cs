@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 
 namespace Milena.Streams;
 
-/// <summary>How one task tells the groups of rows apart.</summary>
+/// <summary>Defines the grouping key of a row, and when its group closes.</summary>
 /// <param name="Write">Writes the key of a row.</param>
 /// <param name="ClosesAtMs">
 /// The watermark above which a row's group gets no more changes; null if groups never close.
@@ -14,8 +14,9 @@ internal sealed record GroupKey<T>(Action<T, ArrayBufferWriter<byte>> Write, Fun
 /// A step with state for each group of rows. Groups are cached from their first change until the next flush.
 /// </summary>
 /// <remarks>
-/// All keys of a group's state begin with its prefix: the second in which it closes, if it does, and its key. So the
-/// state of closed groups is one range of the store. Closing a group changes none of its results.
+/// All store keys of a group share a prefix: the group's closing time in seconds (if groups close), followed by the
+/// grouping key. The state of all closed groups is therefore one key range. Closing a group deletes its state, but
+/// changes none of its results.
 /// </remarks>
 internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> output, string store, GroupKey<T> key)
     : RelationStep<T, TResult>(output)
@@ -31,7 +32,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     private readonly ArrayBufferWriter<byte> _keyBuffer = new();
     private readonly ArrayBufferWriter<byte> _prefixBuffer = new();
 
-    /// <summary>The seconds in which the groups of the store close.</summary>
+    /// <summary>The distinct closing times of the stored groups, in seconds.</summary>
     private readonly SortedSet<long> _closingSeconds = [];
     private bool _isBeyondPartitionCount;
 
@@ -47,7 +48,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
         _isBeyondPartitionCount = context.Id.Partition >= Output.Partitions;
         if (key.ClosesAtMs is not null)
         {
-            foreach (var storedKey in Store.ScanKeysUpTo(null))
+            foreach (var storedKey in Store.ScanKeysUpTo(last: null))
             {
                 _closingSeconds.Add(FlipSignBit(BinaryPrimitives.ReadInt64BigEndian(storedKey)));
             }
@@ -95,7 +96,7 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
         return true;
     }
 
-    /// <param name="first">The row whose change needs the group.</param>
+    /// <param name="first">The row whose change causes the group to be loaded.</param>
     protected abstract TGroup Load(byte[] prefix, T first);
 
     protected abstract void Apply(TGroup group, T row, long count);

@@ -41,7 +41,7 @@ internal sealed class SidedSerde<TLeft, TRight>(ISerde<TLeft> left, ISerde<TRigh
     }
 }
 
-/// <summary>One side of a join, with the results that its rows have without a partner's values.</summary>
+/// <summary>One side of a join, with the results that use only a row of this side, as in outer joins.</summary>
 /// <param name="Unmatched">The result of a row that no row of the other side matches; null for none.</param>
 /// <param name="Matched">The result of a row that has at least one match; null for none.</param>
 internal sealed record JoinSide<T, TResult>(
@@ -53,8 +53,8 @@ internal sealed record JoinSide<T, TResult>(
 /// <summary>
 /// Joins the rows of two sides that have the same key. Each change is matched with the stored rows of the other side.
 /// </summary>
-/// <param name="pair">The result of two rows that match; null for none.</param>
-/// <param name="condition">What rows with the same key need to match; null for nothing.</param>
+/// <param name="pair">Creates the result for two matching rows; null if the join emits no pairs.</param>
+/// <param name="condition">An additional join condition; null if all rows with equal keys match.</param>
 internal sealed class JoinRows<TLeft, TRight, TResult>(
     RowOutput<TResult> output,
     string store,
@@ -71,8 +71,9 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
     private readonly Func<TRight, TLeft, bool>? _swappedCondition = SwapArguments(condition);
 
     protected override Group Load(byte[] prefix, Sided<TLeft, TRight> first) =>
-        new(new RowTree<TLeft>(Store, prefix, 0, _leftRows, order: null), new RowTree<TRight>(
-            Store, prefix, 1, _rightRows, order: null));
+        new(
+            new RowTree<TLeft>(Store, prefix, slot: 0, _leftRows, order: null),
+            new RowTree<TRight>(Store, prefix, slot: 1, _rightRows, order: null));
 
     protected override void Apply(Group group, Sided<TLeft, TRight> row, long count)
     {
@@ -122,6 +123,7 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
                 var isMatched = partner.Matches > 0;
                 if (wasMatched != isMatched)
                 {
+                    // The partner has gained its first match or lost its last: retract its result and emit the new one.
                     EmitOneSidedResult(other.Side, partnerRow, wasMatched, -partner.Count);
                     EmitOneSidedResult(other.Side, partnerRow, isMatched, partner.Count);
                 }

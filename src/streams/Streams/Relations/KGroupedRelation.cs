@@ -3,7 +3,7 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>The rows of a <see cref="KRelation{T}"/>, grouped by a key.</summary>
-/// <remarks>A parameter <c>rows</c> is the format of the results; null for the builder's.</remarks>
+/// <remarks>In each method, <c>rows</c> is the serde of the result rows; null for the builder's default.</remarks>
 public sealed class KGroupedRelation<TKey, T>
 {
     private static readonly Comparer<T> Unordered = Comparer<T>.Create(static (_, _) => 0);
@@ -36,9 +36,9 @@ public sealed class KGroupedRelation<TKey, T>
                 new AggregateRows<T, TState, TResult>(output, store, key, aggregator, results, isAppendOnly));
     }
 
-    /// <summary>One result for each group that has rows, from a state that a removal can be taken out of.</summary>
+    /// <summary>Computes one result for each non-empty group, with a function that adds and subtracts rows.</summary>
     /// <param name="add">Gets the state, a row and the number of its copies, which is negative for a removal.</param>
-    /// <param name="states">Null for the builder's format.</param>
+    /// <param name="states">The serde of the state; null for the builder's default.</param>
     public KRelation<TResult> Aggregate<TState, TResult>(
         Func<TState> initial,
         Func<TState, T, long, TState> add,
@@ -67,12 +67,12 @@ public sealed class KGroupedRelation<TKey, T>
         return Top(1, Unordered);
     }
 
-    /// <summary>The first rows of each group. Among rows that sort alike, the bytes of their format decide.</summary>
+    /// <summary>The first rows of each group in the given order. Ties are broken by the serialized bytes.</summary>
     /// <param name="limit">The highest rank.</param>
     public KRelation<T> Top(long limit, IComparer<T> order, Ranking ranking = Ranking.RowNumber) =>
         Top(new TopRule<T>(order, limit, ranking, ShowsRanks: false), (row, _) => row, _relation.Rows);
 
-    /// <summary>The first rows of each group with their ranks from 1. A new row changes all rows behind it.</summary>
+    /// <summary>The first rows of each group, with ranks from 1. A new row changes the ranks of later rows.</summary>
     /// <param name="limit">The highest rank.</param>
     public KRelation<TResult> Top<TResult>(
         long limit,
@@ -98,9 +98,9 @@ public sealed class KGroupedRelation<TKey, T>
     }
 
     /// <summary>
-    /// A result for each pair of rows that match. The key's format and closing time are those of this side.
+    /// Emits a result for each pair of matching rows. Uses the key serde and the closing time of this relation.
     /// </summary>
-    /// <param name="condition">What rows with equal keys need to match; null for nothing.</param>
+    /// <param name="condition">An additional join condition; null if all rows with equal keys match.</param>
     /// <param name="unmatched">For a left or full join, the result of a row that nothing matches.</param>
     /// <param name="otherUnmatched">
     /// For a right or full join, the result of a row of the other side that nothing matches.
@@ -114,8 +114,8 @@ public sealed class KGroupedRelation<TKey, T>
         ISerde<TResult>? rows = null) =>
         Join(other, CreateJoinSide(unmatched), other.CreateJoinSide(otherUnmatched), select, condition, rows);
 
-    /// <summary>Each row with whether any row of the other side matches it, as for EXISTS.</summary>
-    /// <param name="condition">What rows with equal keys need to match; null for nothing.</param>
+    /// <summary>Pairs each row with a flag that says whether the other side has a match, like SQL's EXISTS.</summary>
+    /// <param name="condition">An additional join condition; null if all rows with equal keys match.</param>
     public KRelation<TResult> Match<TOther, TResult>(
         KGroupedRelation<TKey, TOther> other,
         Func<T, bool, TResult> select,
@@ -123,7 +123,7 @@ public sealed class KGroupedRelation<TKey, T>
         ISerde<TResult>? rows = null)
     {
         var thisSide = CreateJoinSide(row => select(row, false)) with { Matched = row => select(row, true) };
-        return Join(other, thisSide, other.CreateJoinSide<TResult>(null), null, condition, rows);
+        return Join(other, thisSide, other.CreateJoinSide<TResult>(unmatched: null), pair: null, condition, rows);
     }
 
     internal KRelation<TResult> AddRowNumbers<TResult>(

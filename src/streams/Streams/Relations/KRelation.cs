@@ -34,7 +34,7 @@ public sealed class KRelation<T>
         new(Node.AddStep<T>("FILTER", output => new FilterRows<T>(output, predicate)), _rows, IsAppendOnly);
 
     /// <summary>Changes each row.</summary>
-    /// <param name="rows">The format of the results; null for the builder's.</param>
+    /// <param name="rows">The serde of the result rows; null for the builder's default.</param>
     public KRelation<TResult> Map<TResult>(Func<T, TResult> map, ISerde<TResult>? rows = null) =>
         new(Node.AddStep<TResult>("MAP", output => new MapRows<T, TResult>(output, map)), rows, IsAppendOnly);
 
@@ -43,7 +43,7 @@ public sealed class KRelation<T>
     public KRelation<TResult> FlatMap<TResult>(Func<T, IEnumerable<TResult>> map, ISerde<TResult>? rows = null) =>
         new(Node.AddStep<TResult>("FLATMAP", output => new FlatMapRows<T, TResult>(output, map)), rows, IsAppendOnly);
 
-    /// <summary>Each row as often as the function says.</summary>
+    /// <summary>Repeats each row the number of times that the function returns.</summary>
     public KRelation<T> Repeat(Func<T, long> copies) =>
         new(Node.AddStep<T>("REPEAT", output => new RepeatRows<T>(output, copies)), _rows, IsAppendOnly);
 
@@ -51,12 +51,12 @@ public sealed class KRelation<T>
     public KRelation<T> Concat(KRelation<T> other) =>
         new(Node.Merge<T>(other.Node), _rows ?? other._rows, IsAppendOnly && other.IsAppendOnly);
 
-    /// <summary>Its rows and some constant ones, which are there before the first record.</summary>
+    /// <summary>Adds constant rows, which are emitted before the rows of the first record.</summary>
     public KRelation<T> Concat(IReadOnlyList<T> constants) =>
         new(Node.AddStatefulStep<T>(
             "CONSTANTS", (output, store) => new ConstantRows<T>(output, store, constants)), _rows, IsAppendOnly);
 
-    /// <summary>Drops late rows, so that groups can close and leave the state.</summary>
+    /// <summary>Drops late rows, so that groups can close and their state can be deleted.</summary>
     /// <param name="timeMs">The event time of a row, in milliseconds since 1970.</param>
     /// <param name="grace">
     /// How far a row may be behind the latest one of its partition. A partition without rows keeps all groups open.
@@ -78,7 +78,7 @@ public sealed class KRelation<T>
     }
 
     /// <summary>Groups the rows for an aggregation, a ranking, a window function or a join.</summary>
-    /// <param name="keys">Keys are equal if it writes the same bytes for them; null for the builder's format.</param>
+    /// <param name="keys">The key serde; null for the builder's default. Keys are compared by their bytes.</param>
     /// <param name="closesAtMs">
     /// The latest event time of the records that can change a group, such as the end of its window. The group's state
     /// is deleted when the watermark has passed it, and its results stay. Null to keep all groups.
@@ -87,27 +87,27 @@ public sealed class KRelation<T>
         Func<T, TKey> key, ISerde<TKey>? keys = null, Func<TKey, long>? closesAtMs = null) =>
         new(this, key, keys ?? Node.Builder.Serdes.For<TKey>(), closesAtMs);
 
-    /// <summary>Each different row once.</summary>
+    /// <summary>Removes duplicate rows.</summary>
     public KRelation<T> Distinct() => GroupBy(row => row, Rows).First();
 
     /// <summary>Gives each copy of a row a number from 1, so that the results are all different.</summary>
-    /// <param name="rows">The format of the results; null for the builder's.</param>
+    /// <param name="rows">The serde of the result rows; null for the builder's default.</param>
     /// <param name="closesAtMs">As in <see cref="GroupBy"/>, for the copies of a row.</param>
     public KRelation<TResult> NumberCopies<TResult>(
         Func<T, long, TResult> select, ISerde<TResult>? rows = null, Func<T, long>? closesAtMs = null) =>
         GroupBy(row => row, Rows, closesAtMs).AddRowNumbers(select, rows, onlyFirst: false);
 
-    /// <summary>A record without a key for each change.</summary>
+    /// <summary>Converts the relation to a stream that has one keyless record for each change.</summary>
     public KStream<TKey, RowChange<T>> ToChanges<TKey>() =>
-        Node.ToStream<TKey, RowChange<T>>("CHANGES", () => new ChangeRecords<T, TKey>(), null, null);
+        Node.ToStream<TKey, RowChange<T>>("CHANGES", () => new ChangeRecords<T, TKey>(), keys: null, values: null);
 
     /// <summary>
-    /// At each commit, a record for each key that has changed: its row, or no value if it has none. It keeps no state.
+    /// Emits a record for each changed key at each commit: the key's row, or a tombstone. Needs no state store.
     /// </summary>
     /// <param name="key">
-    /// The key of the table, aggregation or <see cref="KGroupedRelation{TKey, T}.First"/> that made the rows; or for a
-    /// ranking, its key with the row number. For any other key, call <c>GroupBy(key).First()</c> before: its changes
-    /// may come from several tasks in any order.
+    /// Must select the key of the table, aggregation or <see cref="KGroupedRelation{TKey, T}.First"/> that produced
+    /// the rows. After a ranking, it must select the grouping key and the row number. For any other key, call
+    /// <c>GroupBy(key).First()</c> first, because that key's changes may come from several tasks in any order.
     /// </param>
     /// <param name="keys">Null for the builder's format.</param>
     public KStream<TKey, T> ToUpserts<TKey>(Func<T, TKey> key, ISerde<TKey>? keys = null)
@@ -120,7 +120,7 @@ public sealed class KRelation<T>
 }
 
 /// <summary>The place of a relation in its topology.</summary>
-/// <param name="Partitions">The number of tasks that have rows of it.</param>
+/// <param name="Partitions">The number of tasks over which the relation's rows are spread.</param>
 internal sealed record RelationNode(
     StreamsBuilder Builder, NodeDefinition Definition, ImmutableHashSet<string> Sources, int Partitions)
 {
@@ -131,7 +131,7 @@ internal sealed record RelationNode(
     public RelationNode AddStatefulStep<TResult>(
         string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false)
     {
-        // Only stores are counted, so that a new step without state renames none of them.
+        // Number the store by the count of stores, not of steps, so that adding a stateless step renames no store.
         var store = $"KRELATION-{kind}-STORE-{Builder.Topology.Stores.Count}";
         var next = AddStep<TResult>(kind, output => create(output, store));
         Builder.Topology.AddStore(RelationStore.Define(store, hasWatermark), next.Definition);
@@ -150,7 +150,7 @@ internal sealed record RelationNode(
             partitions);
     }
 
-    /// <summary>Brings the rows of each key to one task. A single task has them all already.</summary>
+    /// <summary>Routes all rows with the same key to one task. Does nothing if there is only one task.</summary>
     public RelationNode RepartitionByKey<T>(Func<GroupKey<T>> key, ISerde<T> rows)
     {
         if (Partitions == 1)
@@ -163,12 +163,14 @@ internal sealed record RelationNode(
         var writer = AddProcessor("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
         var partitionSerde = Serdes.For<int>();
         var entriesSerde = Serdes.For<byte[]>();
-        // A test driver has one partition, whatever the count.
+        // The record's key is the target partition. The modulo is for the test driver, whose topics have one partition.
         var sink = new SinkDefinition<int, byte[]>(
-            topic + "-sink", topic, null, partitionSerde, entriesSerde, (_, partition, _, count) => partition % count);
+            topic + "-sink", topic, topicOf: null, partitionSerde, entriesSerde,
+            partitioner: (_, partition, _, count) => partition % count);
         Builder.Topology.Add(sink, writer);
         var source = Builder.Topology.Add(
-            new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, partitionSerde, entriesSerde, null));
+            new SourceDefinition<int, byte[]>(
+                topic + "-source", [topic], pattern: null, partitionSerde, entriesSerde, timestamps: null));
         return new RelationNode(Builder, source, [source.Name], Partitions)
             .AddStep<T>("RECEIVE", output => new ExchangeReader<T>(output, topic, Partitions, rows));
     }
@@ -183,10 +185,9 @@ internal sealed record RelationNode(
 
 public sealed partial class KStream<TKey, TValue>
 {
-    /// <summary>The values of all records so far, as a relation that never loses rows.</summary>
+    /// <summary>Converts the stream to an append-only relation whose rows are the record values.</summary>
     /// <param name="partitions">
-    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no
-    /// repartitioning.
+    /// The partition count of the topic. Stateful operators run in this many tasks. With 1, nothing is repartitioned.
     /// </param>
     /// <param name="rows">Null for the format of the values.</param>
     public KRelation<TValue> ToRelation(int partitions, ISerde<TValue>? rows = null)
@@ -202,8 +203,7 @@ public sealed partial class KTable<TKey, TValue>
 {
     /// <summary>The current entries, as a relation.</summary>
     /// <param name="partitions">
-    /// The partition count of the topic. Operators with state run in as many tasks, and one task needs no
-    /// repartitioning.
+    /// The partition count of the topic. Stateful operators run in this many tasks. With 1, nothing is repartitioned.
     /// </param>
     /// <param name="select">Makes the row of an entry.</param>
     /// <param name="rows">The format of the rows; null for the builder's.</param>

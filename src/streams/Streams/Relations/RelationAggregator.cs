@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>Keeps one result for each group of a relation current. All tasks share one instance.</summary>
+/// <summary>Incrementally computes one result for each group of a relation. All tasks share one instance.</summary>
 /// <typeparam name="T">The rows.</typeparam>
 /// <typeparam name="TState">The small state of a group, which is stored whole at each commit.</typeparam>
 /// <typeparam name="TResult">The result of a group.</typeparam>
@@ -13,25 +13,25 @@ public abstract class RelationAggregator<T, TState, TResult>
     public abstract ISerde<TState> States { get; }
 
     /// <summary>The state of a group without rows.</summary>
-    /// <param name="first">A row of the group, for its key. It is added next.</param>
+    /// <param name="first">The group's first row, for reading its key. <see cref="Add"/> gets it next.</param>
     public abstract TState Create(T first);
 
     /// <summary>Adds or removes copies of a row.</summary>
     /// <param name="count">Negative for copies that are removed.</param>
     /// <param name="values">The large state of the group.</param>
-    /// <returns>The new state, which may be the changed old one.</returns>
+    /// <returns>The new state. It may be the same instance, modified in place.</returns>
     public abstract TState Add(TState state, T row, long count, GroupValues values);
 
     /// <summary>
-    /// The result of a group that has rows. Equal states must give equal results, which share nothing mutable with
-    /// them.
+    /// Computes the result of a non-empty group. Equal states must give equal results. A result must not share mutable
+    /// objects with the state.
     /// </summary>
     public abstract TResult Result(TState state, GroupValues values);
 }
 
 /// <summary>
-/// The large state of one group: multisets of values, each with a number from 0. A change reads and writes only a part
-/// of them.
+/// The large state of one group: multisets of values, identified by numbers from 0. A change reads and writes only the
+/// affected part of a multiset.
 /// </summary>
 public sealed class GroupValues
 {

@@ -8,14 +8,14 @@ namespace Milena.Streams;
 /// <param name="Count">The copies that are added; negative for copies that are removed.</param>
 public readonly record struct RowChange<T>(T Row, long Count);
 
-/// <summary>Makes a record of each change.</summary>
+/// <summary>Emits one keyless record for each change.</summary>
 internal sealed class ChangeRecords<T, TKey> : RelationSink<T, TKey, RowChange<T>>
 {
     public override void Change(T row, long count) =>
         Forward(default, new Maybe<RowChange<T>>(new RowChange<T>(row, count)));
 }
 
-/// <summary>Makes one record of each key's changes between two flushes: its new row, or a tombstone.</summary>
+/// <summary>Combines a key's changes between two flushes into one record: the new row, or a tombstone.</summary>
 /// <remarks>It needs no store, because a key's old row is removed before its new one is added.</remarks>
 internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> keys, ISerde<T> rows)
     : RelationSink<T, TKey, T>
@@ -31,7 +31,8 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
     private long _pendingBytes;
 
     /// <summary>
-    /// The keys that have lost their row and may get another. Flushing now would write tombstones for them.
+    /// The number of keys whose row was removed and may soon be replaced. Flushing would write tombstones for these
+    /// keys, so the buffer may grow larger while there are any.
     /// </summary>
     private int _removedKeyCount;
 

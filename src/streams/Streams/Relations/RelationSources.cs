@@ -35,17 +35,19 @@ internal sealed class TableRows<TKey, TValue, T>(RowOutput<T> output, Func<TKey,
 }
 
 /// <summary>
-/// Drops the rows that are further behind the latest one of their task than the grace period, and announces that limit.
+/// Maintains a watermark: the task's latest row time minus the grace period. Drops rows that are older than the
+/// watermark, and sends the watermark downstream.
 /// </summary>
 /// <remarks>
-/// It waits for the slowest task that writes to its input, as windows do. The watermark is stored, so it never goes
-/// back.
+/// Like windows, the watermark does not advance past the slowest upstream task. It is stored, so it never moves back.
 /// </remarks>
 internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T, long> timeMs, long graceMs)
     : RelationStep<T, T>(output)
 {
     private TaskContext _context = null!;
     private RelationStore _store = null!;
+
+    // The initial value includes graceMs, so that subtracting the grace period cannot overflow.
     private long _latestMs = long.MinValue + graceMs;
     private long _watermarkMs = long.MinValue;
     private long _announcedMs = long.MinValue;
@@ -80,7 +82,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
     public override void Advance(long watermarkMs)
     {
-        // This step's own watermark replaces an earlier one.
+        // Ignore upstream watermarks: this step emits its own.
     }
 
     public override bool Flush()
@@ -106,7 +108,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
     }
 }
 
-/// <summary>Passes its rows on, and adds constant ones once, in the first task.</summary>
+/// <summary>Forwards all rows. The task of partition 0 also emits the constant rows, once.</summary>
 internal sealed class ConstantRows<T>(RowOutput<T> output, string store, IReadOnlyList<T> rows)
     : RelationStep<T, T>(output)
 {

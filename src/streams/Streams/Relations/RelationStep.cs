@@ -13,11 +13,11 @@ internal interface IRowReceiver<in T>
 /// <summary>A step that can follow a step of a relation.</summary>
 internal interface IRowInput<in T>
 {
-    /// <param name="partitions">The number of tasks in which the step before has rows.</param>
+    /// <param name="partitions">The number of tasks in which the upstream step produces rows.</param>
     IRowReceiver<T> Connect(int partitions);
 }
 
-/// <summary>The steps that follow one step of a relation.</summary>
+/// <summary>Forwards the changes and watermarks of one step to all its child steps.</summary>
 internal sealed class RowOutput<T>(int partitions) : IRowReceiver<T>
 {
     private IRowReceiver<T>[] _children = [];
@@ -43,7 +43,7 @@ internal sealed class RowOutput<T>(int partitions) : IRowReceiver<T>
     }
 }
 
-/// <summary>Makes a relation of another.</summary>
+/// <summary>A step that transforms one relation into another.</summary>
 internal abstract class RelationStep<TIn, TOut>(RowOutput<TOut> output) : Node, IRowInput<TIn>, IRowReceiver<TIn>
 {
     protected RowOutput<TOut> Output { get; } = output;
@@ -57,7 +57,7 @@ internal abstract class RelationStep<TIn, TOut>(RowOutput<TOut> output) : Node, 
     public virtual void Advance(long watermarkMs) => Output.Advance(watermarkMs);
 }
 
-/// <summary>Makes a relation of records.</summary>
+/// <summary>A step that converts records to changes of a relation.</summary>
 internal abstract class RelationSource<TKey, TValue, T>(RowOutput<T> output) : Receiver<TKey, TValue>
 {
     protected RowOutput<T> Output { get; } = output;
@@ -78,10 +78,11 @@ internal abstract class RelationSource<TKey, TValue, T>(RowOutput<T> output) : R
         }
     }
 
+    /// <summary>Converts one record to changes, and sends them to the output.</summary>
     protected abstract void Take(in Record<TKey, TValue> record);
 }
 
-/// <summary>Makes records of a relation.</summary>
+/// <summary>A step that converts the changes of a relation to records.</summary>
 internal abstract class RelationSink<T, TKey, TValue> : Node, IRowInput<T>, IRowReceiver<T>
 {
     private Receiver<TKey, TValue>[] _children = [];

@@ -7,7 +7,8 @@ namespace Milena.Streams;
 
 /// <summary>The state of one step of a relation: a map of bytes whose values may be larger than a record.</summary>
 /// <remarks>
-/// A large value is split into chunks, each an entry of the map. So no key may be a prefix of another.
+/// A large value is split into chunks, each stored as one entry. A chunk's key extends the value's key, so no key may
+/// be a prefix of another.
 /// <code>
 /// chunk  key                         entry
 /// 0      key                         timestamp, number of further chunks (zigzag varint), bytes
@@ -37,7 +38,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     /// <summary>An estimate of the memory that the step's cached groups take. The step resets it.</summary>
     public long CachedBytes { get; set; }
 
-    /// <summary>Space for one key and one value, which callers fill right before a call.</summary>
+    /// <summary>A scratch buffer, which callers fill immediately before they call the store.</summary>
     public ArrayBufferWriter<byte> KeyBuffer { get; } = new();
 
     /// <inheritdoc cref="KeyBuffer"/>
@@ -73,7 +74,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     public static StreamsException CreateMissingRowError() => new(
         "A row is removed from a relation that does not have it. A function gives different results for equal rows, or state was lost.");
 
-    /// <summary>Writes a part of a key, so that no part is the beginning of another.</summary>
+    /// <summary>Writes one part of a key after its length, so that no encoded part is a prefix of another.</summary>
     public static void WriteKeyPart(ArrayBufferWriter<byte> destination, ReadOnlySpan<byte> part)
     {
         StateBytes.WriteNumber(destination, part.Length);
@@ -114,7 +115,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     }
 
     /// <param name="replacedLength">
-    /// The length of the value that the key had; it matters only for values with several chunks.
+    /// The length of the key's previous value. Needed only to remove the extra chunks of a large value.
     /// </param>
     public void Write(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int replacedLength = 0)
     {
@@ -132,9 +133,9 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     /// <inheritdoc cref="Write" path="/param"/>
     public void Remove(ReadOnlySpan<byte> key, int replacedLength = 0) => RemoveChunks(key, 0, replacedLength);
 
-    /// <summary>Changes the count that a key has. A count of zero is not stored.</summary>
-    /// <param name="countsCopies">False if it only matters whether the key is there.</param>
-    /// <returns>The count before.</returns>
+    /// <summary>Adds to the counter that is stored under a key. A counter that reaches zero is removed.</summary>
+    /// <param name="countsCopies">False to track only the key's presence, without updating its counter.</param>
+    /// <returns>The previous count.</returns>
     /// <exception cref="StreamsException">The count would be negative.</exception>
     public long AddCount(ReadOnlySpan<byte> key, long count, bool countsCopies = true)
     {
@@ -180,7 +181,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
 
     private void PutChunk(ReadOnlyMemory<byte> key, int extraChunks, ReadOnlySpan<byte> bytes)
     {
-        // Up to 63 further chunks take one byte, and the 8,192 of the largest array take three.
+        // The size of the chunk count as a zigzag varint. Three bytes are enough: the largest array has 8,192 chunks.
         var varintBytes = extraChunks switch
         {
             < 64 => 1,

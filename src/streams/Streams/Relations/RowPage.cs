@@ -2,12 +2,14 @@ using System.Buffers;
 
 namespace Milena.Streams;
 
-/// <summary>A row in a <see cref="RowTree{T}"/>, or in an inner page the lowest row of a child.</summary>
+/// <summary>
+/// A row of a <see cref="RowTree{T}"/>. In an inner page, it is a separator: the lowest row of a child page.
+/// </summary>
 internal sealed class StoredRow<T>(byte[] bytes)
 {
     public byte[] Bytes => bytes;
 
-    /// <summary>The copies of the row. In an inner page, the id of the child.</summary>
+    /// <summary>In a leaf, the number of copies of the row. In an inner page, the id of the child page.</summary>
     public long Count { get; set; }
 
     /// <summary>For a join: how many rows of the other side match it.</summary>
@@ -31,7 +33,7 @@ internal sealed class StoredRow<T>(byte[] bytes)
 /// for each row:
 ///   bytes   the row
 ///   number  Count
-///   number  Matches
+///   number  MatchCount
 ///   bytes   Emitted
 /// </code>
 /// </remarks>
@@ -43,15 +45,15 @@ internal sealed class RowPage<T>(long id)
 
     public long LastId { get; set; }
 
-    /// <summary>Changed only by the methods here, which keep <see cref="RowBytes"/>.</summary>
+    /// <summary>Change this list only through the page's methods, which update <see cref="RowBytes"/>.</summary>
     public List<StoredRow<T>> Rows { get; } = [];
 
-    /// <summary>The bytes of all its rows.</summary>
+    /// <summary>The total size of the serialized rows.</summary>
     public long RowBytes { get; private set; }
 
     public bool IsChanged { get; set; }
 
-    /// <summary>The length of its value in the store; 0 if it is not there.</summary>
+    /// <summary>The size of the page in the store; 0 for a page that is not stored yet.</summary>
     public int StoredLength { get; private init; }
 
     public static RowPage<T> Read(long id, ReadOnlySpan<byte> bytes)

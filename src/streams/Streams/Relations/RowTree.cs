@@ -4,12 +4,12 @@ namespace Milena.Streams;
 
 /// <summary>A sorted multiset of rows: a B+ tree whose pages are entries of a store.</summary>
 /// <remarks>
-/// It caches pages until <see cref="Save()"/> ends its life.
-/// A change reads and writes only the pages on its path, however large the group is, and the store needs no order.
-/// Empty pages are removed; others are not merged. Rows that the order does not tell apart are sorted by their bytes,
-/// so results do not depend on arrival.
+/// An instance caches pages, and must not be used after <see cref="Save()"/>. A change reads and writes only the pages
+/// on its path, however large the group is, and the underlying store need not be sorted. Empty pages are removed, but
+/// underfull pages are not merged. Rows that compare equal are sorted by their bytes, so that results do not depend on
+/// the order in which rows arrive.
 /// </remarks>
-/// <param name="slot">Tells the trees of one group apart.</param>
+/// <param name="slot">A number that distinguishes the trees of one group.</param>
 /// <param name="order">Null to sort by bytes only.</param>
 internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, SerdeBytes<T> rows, IComparer<T>? order)
 {
@@ -27,7 +27,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private const int CachedRowBytes = 128;
 
     /// <summary>
-    /// A scan caches no more pages than this, so that it can pass a group that is larger than the memory.
+    /// A scan caches at most this many pages, so that it can read a group that does not fit into memory.
     /// </summary>
     private const int MaxScannedPages = 64;
 
@@ -69,11 +69,11 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     }
 
     /// <summary>Adds or removes copies of a row.</summary>
-    /// <returns>The row with its new count. It has left the tree if that is zero.</returns>
+    /// <returns>The row with its new count. If the count is zero, the row has been removed from the tree.</returns>
     /// <exception cref="StreamsException">The tree has fewer copies than are removed.</exception>
     public StoredRow<T> Add(T row, long count) => Add(row, count, appends: false);
 
-    /// <summary>Adds a row behind all others, in a tree that has no order and never loses rows.</summary>
+    /// <summary>Appends a row at the end. Only for trees that are unordered and append-only.</summary>
     public StoredRow<T> Append(T row, long count) => Add(row, count, appends: true);
 
     public void Remove(StoredRow<T> stored) => ChangeSubtree(Root, stored, -stored.Count, appends: false);
@@ -203,8 +203,8 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     }
 
     /// <summary>
-    /// Moves half of a child's rows to a new page; only the last row if that was just added, so that rising rows leave
-    /// full pages.
+    /// Moves the upper half of a child's rows to a new page. If the added row is the last one, only that row moves, so
+    /// that inserts in ascending order leave full pages.
     /// </summary>
     private void SplitChild(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
     {

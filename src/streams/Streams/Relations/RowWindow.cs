@@ -3,13 +3,14 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Whether the value of a row depends on another row. Once false, it must stay false for rows that are further away.
+/// Defines a window frame: returns whether the value of <paramref name="row"/> depends on <paramref name="other"/>.
+/// If it returns false for one distance, it must also do so for all greater distances.
 /// </summary>
-/// <param name="distance">1 for the next row in that direction.</param>
+/// <param name="distance">The distance between the two rows; 1 if they are adjacent.</param>
 public delegate bool RowReach<in T>(T row, T other, long distance);
 
-/// <summary>Computes a value for each of some consecutive rows of a group.</summary>
-/// <param name="rows">The rows whose values are needed, and all rows that these reach.</param>
+/// <summary>Computes a value for each row in a consecutive range of a group.</summary>
+/// <param name="rows">The rows whose values are needed, and all rows in their frames.</param>
 /// <param name="previous">
 /// For a cumulative window, the value of the row before them; the default if there is none.
 /// </param>
@@ -33,11 +34,11 @@ public sealed record RowWindow<T, TValue>(IComparer<T> Order, WindowValues<T, TV
     public bool IsCumulative { get; init; }
 
     /// <summary>
-    /// The event time of a row in milliseconds since 1970, if that is the first thing that <see cref="Order"/> sorts
-    /// by, ascending. Rows that no change can reach any more then leave the state.
+    /// Returns the event time of a row in Unix milliseconds. Set it only if <see cref="Order"/> sorts primarily by
+    /// ascending event time. Rows that no future change can need are then deleted from the state.
     /// </summary>
     public Func<T, long>? TimeMs { get; init; }
 
-    /// <summary>The format of the values; null for the builder's.</summary>
+    /// <summary>The serde of the values; null for the builder's default.</summary>
     public ISerde<TValue>? Values { get; init; }
 }

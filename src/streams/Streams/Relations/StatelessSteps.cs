@@ -41,7 +41,7 @@ internal sealed class RepeatRows<T>(RowOutput<T> output, Func<T, long> copies) :
     }
 }
 
-/// <summary>The rows of several steps. Its watermark is the lowest of theirs.</summary>
+/// <summary>Merges the rows of several inputs, and forwards the lowest of their watermarks.</summary>
 internal sealed class ConcatRows<T>(RowOutput<T> output) : RelationStep<T, T>(output)
 {
     private readonly List<Input> _inputs = [];
@@ -53,6 +53,7 @@ internal sealed class ConcatRows<T>(RowOutput<T> output) : RelationStep<T, T>(ou
         return _inputs[^1];
     }
 
+    // An input with fewer partitions has no rows in this task, and must not hold back the watermark.
     public override void Open(TaskContext context) =>
         _inputs.RemoveAll(input => input.Partitions <= context.Id.Partition);
 

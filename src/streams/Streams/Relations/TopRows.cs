@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>How rows that sort alike are ranked.</summary>
+/// <summary>How tied rows, which compare equal, are ranked.</summary>
 public enum Ranking
 {
     /// <summary>Each gets a rank of its own: 1, 2, 3.</summary>
@@ -16,10 +16,10 @@ public enum Ranking
 }
 
 /// <param name="Limit">The highest rank that is in the result.</param>
-/// <param name="ShowsRanks">If not, a row that stays among the first causes no change when its rank does.</param>
+/// <param name="ShowsRanks">Whether results include the rank. If false, a change of rank alone emits nothing.</param>
 internal sealed record TopRule<T>(IComparer<T> Order, long Limit, Ranking Ranking, bool ShowsRanks);
 
-/// <summary>The first rows of each group. It keeps the others only if rows can be removed.</summary>
+/// <summary>Emits the top rows of each group. Rows beyond the limit are stored only if rows can be removed.</summary>
 internal sealed class TopRows<T, TResult>(
     RowOutput<TResult> output,
     string store,
@@ -35,7 +35,7 @@ internal sealed class TopRows<T, TResult>(
 
     protected override Group Load(byte[] prefix, T first)
     {
-        var tree = new RowTree<T>(Store, prefix, 0, _rows, rule.Order) { CachesAll = true };
+        var tree = new RowTree<T>(Store, prefix, slot: 0, _rows, rule.Order) { CachesAll = true };
         var emitted = RankTopRows(tree, out var isFull);
         var lastRow = isFull && emitted.Count > 0 ? emitted[^1].Row : null;
         return new Group(tree, emitted, lastRow);
@@ -125,7 +125,10 @@ internal sealed class TopRows<T, TResult>(
         return ranked;
     }
 
-    /// <summary>Both lists are sorted by row and rank. All removals come first, so no rank is taken twice.</summary>
+    /// <summary>
+    /// Emits the difference between two results, which are both sorted by row and rank. Removals are emitted before
+    /// additions, so that a rank is free before another row gets it.
+    /// </summary>
     private void EmitDifference(RowTree<T> tree, List<Ranked> old, List<Ranked> current)
     {
         _added.Clear();
@@ -183,7 +186,7 @@ internal sealed class TopRows<T, TResult>(
 
     internal readonly record struct Ranked(StoredRow<T> Row, long Rank, long Count);
 
-    /// <param name="Last">The last row of a full result; null while any row would be in it.</param>
+    /// <param name="Last">The last row of the result; null until the result has reached the limit.</param>
     internal sealed record Group(RowTree<T> Tree, List<Ranked> Emitted, StoredRow<T>? Last)
     {
         public bool IsChanged { get; set; }

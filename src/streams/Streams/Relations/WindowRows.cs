@@ -4,8 +4,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Computes a window function. Each row is stored with its values, and a flush computes those near the changed rows
-/// again.
+/// Computes a window function. Each row is stored with its emitted values. A flush recomputes the values of the rows
+/// near the changed rows. A row's "frame" is the set of neighbouring rows on which its value depends.
 /// </summary>
 internal sealed class WindowRows<T, TValue, TResult>(
     RowOutput<TResult> output,
@@ -21,7 +21,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
     private readonly ArrayBufferWriter<byte> _valuesBuffer = new();
 
     protected override Group Load(byte[] prefix, T first) =>
-        new(new RowTree<T>(Store, prefix, 0, _rows, window.Order) { CachesAll = true }, []);
+        new(new RowTree<T>(Store, prefix, slot: 0, _rows, window.Order) { CachesAll = true }, Changed: []);
 
     protected override void Apply(Group group, T row, long count)
     {
@@ -29,17 +29,17 @@ internal sealed class WindowRows<T, TValue, TResult>(
         group.Changed.Add(stored);
         if (stored.Count == 0)
         {
-            EmitStoredValues(row, stored.Emitted, -1);
+            EmitStoredValues(row, stored.Emitted, count: -1);
         }
     }
 
     protected override void Save(Group group)
     {
         group.Changed.Sort(group.Tree.Compare);
-        var next = 0;
-        while (next < group.Changed.Count)
+        var changeIndex = 0;
+        while (changeIndex < group.Changed.Count)
         {
-            next = RecomputeAffectedRange(group.Tree, group.Changed, next);
+            changeIndex = RecomputeAffectedRange(group.Tree, group.Changed, changeIndex);
         }
 
         if (window.TimeMs is { } timeMs)
@@ -71,16 +71,17 @@ internal sealed class WindowRows<T, TValue, TResult>(
     }
 
     /// <summary>
-    /// Recomputes the rows that one change affects, and those of the next changes while the ranges touch.
+    /// Recomputes the rows that one change affects. Also handles the following changes, as long as their affected
+    /// ranges adjoin or overlap.
     /// </summary>
     /// <returns>The index of the first changed row that is not handled yet.</returns>
-    private int RecomputeAffectedRange(RowTree<T> tree, List<StoredRow<T>> changed, int next)
+    private int RecomputeAffectedRange(RowTree<T> tree, List<StoredRow<T>> changedRows, int changeIndex)
     {
-        var (slice, affectedStart, previous) = CollectEarlierRows(tree, changed[next]);
+        var (slice, affectedStart, previous) = CollectEarlierRows(tree, changedRows[changeIndex]);
         var affectedEnd = slice.Count;
-        var lastChanged = changed[next];
+        var lastChanged = changedRows[changeIndex];
         var distance = 1L;
-        using var laterRows = tree.ScanFrom(changed[next]).GetEnumerator();
+        using var laterRows = tree.ScanFrom(changedRows[changeIndex]).GetEnumerator();
         var hasMore = laterRows.MoveNext();
 
         // Collect the later rows that are affected: changed rows, and rows whose frame includes a changed one.
@@ -88,15 +89,15 @@ internal sealed class WindowRows<T, TValue, TResult>(
         {
             var row = laterRows.Current;
             var isChanged = false;
-            for (; next < changed.Count; next++)
+            for (; changeIndex < changedRows.Count; changeIndex++)
             {
-                var comparison = tree.Compare(changed[next], row);
+                var comparison = tree.Compare(changedRows[changeIndex], row);
                 if (comparison > 0)
                 {
                     break;
                 }
 
-                lastChanged = changed[next];
+                lastChanged = changedRows[changeIndex];
                 distance = 1;
                 isChanged = comparison == 0;
             }
@@ -120,7 +121,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
 
         if (!hasMore)
         {
-            next = changed.Count;
+            changeIndex = changedRows.Count;
         }
 
         // Add the rows in the frame of the last affected row. They are only input to the computation.
@@ -139,14 +140,15 @@ internal sealed class WindowRows<T, TValue, TResult>(
             ComputeAndEmitValues(tree, slice, affectedStart..affectedEnd, previous);
         }
 
-        return next;
+        return changeIndex;
     }
 
     /// <summary>
-    /// Finds the rows before a changed one that it affects, and before them those that their values need.
+    /// Collects the earlier rows that a changed row affects, and the still earlier rows that are in their frames.
     /// </summary>
     /// <returns>
-    /// Both in order, the index of the first affected row, and for a cumulative window the row before all of them.
+    /// The collected rows in ascending order; the index of the first affected row; and, for a cumulative window, the
+    /// row that precedes the collected rows.
     /// </returns>
     private (List<StoredRow<T>> Slice, int First, StoredRow<T>? Previous) CollectEarlierRows(
         RowTree<T> tree, StoredRow<T> changed)
@@ -203,7 +205,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
 
             if (!_valuesBuffer.WrittenSpan.SequenceEqual(row.Emitted))
             {
-                EmitStoredValues(tree.GetRow(row), row.Emitted, -1);
+                EmitStoredValues(tree.GetRow(row), row.Emitted, count: -1);
                 row.Emitted = _valuesBuffer.WrittenSpan.ToArray();
                 tree.MarkChanged(row);
                 for (var i = 0; i < row.Count; i++)

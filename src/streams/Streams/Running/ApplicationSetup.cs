@@ -6,7 +6,7 @@ using Milena.Platform;
 
 namespace Milena.Streams;
 
-/// <summary>What the parts of a running application share.</summary>
+/// <summary>The settings and services that all threads of a running application share.</summary>
 internal sealed class ApplicationSetup(
     Topology topology, string applicationId, MilenaClient client, StreamsOptions options)
 {
@@ -14,7 +14,7 @@ internal sealed class ApplicationSetup(
     private readonly ConcurrentDictionary<string, int> _subtopologyIds = new();
     private volatile bool _isPaused;
 
-    /// <summary>Whether the threads take no further record.</summary>
+    /// <summary>While true, the threads process no further records.</summary>
     public bool IsPaused
     {
         get => _isPaused;
@@ -25,14 +25,14 @@ internal sealed class ApplicationSetup(
 
     public string ApplicationId => applicationId;
 
-    /// <summary>Tells this instance of the application apart from others.</summary>
+    /// <summary>A random id that identifies this instance of the application.</summary>
     public string Instance { get; } = Guid.NewGuid().ToString("N");
 
     public MilenaClient Client => client;
 
     public StreamsOptions Options => options;
 
-    /// <summary>How records of streams and tables are read.</summary>
+    /// <summary>The consumer options for the source topics of streams and tables.</summary>
     public ConsumerOptions Reading { get; } = options.ExactlyOnce
         ? options.Consumer with { ReadCommitted = true }
         : options.Consumer;
@@ -84,7 +84,7 @@ internal sealed class ApplicationSetup(
     public bool HasState(Subtopology subtopology) =>
         subtopology.Stores.Any(store => topology.Stores[store] is { IsLogged: true, IsGlobal: false });
 
-    /// <summary>The topics that a subtopology reads, of those that exist.</summary>
+    /// <summary>Selects the existing topics that a subtopology reads.</summary>
     public IEnumerable<string> GetSourceTopics(Subtopology subtopology, IEnumerable<string> existing) =>
         existing.Where(topic => subtopology.Sources.Any(source => source.Reads(topic, Names)));
 

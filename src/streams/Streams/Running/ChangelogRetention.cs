@@ -4,8 +4,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// Disables broker retention for the changelogs of windows, sessions and joins, because the brokers' clock does not
-/// show what a store still needs.
+/// Disables broker retention for the changelogs of windows, sessions and joins. Brokers delete by wall-clock time, so
+/// they could delete entries that a store still needs.
 /// </summary>
 /// <remarks><see cref="ProcessedRecords"/> deletes their records instead, by stream time.</remarks>
 internal static partial class ChangelogRetention

@@ -25,7 +25,7 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     public virtual ValueTask EnsureAsync() => ValueTask.CompletedTask;
 
     /// <summary>
-    /// Waits until the task may write more, and writes the changes of its stores where too many wait.
+    /// Waits until the output has free capacity, and flushes the task's stores if they buffer too many changes.
     /// </summary>
     public async Task EnsureCapacityAsync(RunningTask running)
     {
@@ -41,13 +41,13 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     }
 
     /// <summary>Writes all output of the tasks first, and then commits their offsets.</summary>
-    /// <param name="all">The tasks of the thread.</param>
+    /// <param name="allTasks">The tasks of the thread.</param>
     /// <param name="ending">The tasks that are being revoked; null for none.</param>
-    public async Task CommitAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending = null)
+    public async Task CommitAsync(IReadOnlyCollection<RunningTask> allTasks, IReadOnlyCollection<RunningTask>? ending = null)
     {
-        await CommitNowAsync(all, ending);
-        // The interval begins after the commit. Otherwise a commit that outlasts it would be due again after one
-        // record.
+        await CommitNowAsync(allTasks, ending);
+        // Start the interval after the commit. Otherwise, if a commit took longer than the interval, the next commit
+        // would be due after a single record.
         _committedAt = setup.Options.Time.GetTimestamp();
     }
 
@@ -68,9 +68,9 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     protected abstract Task WriteAsync(List<RunningTask> tasks);
 
     /// <summary>
-    /// Waits for the service calls of the tasks, and then for those that their held-back updates cause.
+    /// Waits for the tasks' service calls, then emits their buffered updates and waits for any calls that result.
     /// </summary>
-    /// <returns>False if some have not ended in time.</returns>
+    /// <returns>False if calls are still unfinished at the timeout.</returns>
     protected async Task<bool> TryFinishCallsAsync(List<RunningTask> tasks, TimeSpan timeout)
     {
         bool HasUnfinishedCalls() => tasks.Exists(running => running.Task.Context.Calls.AreUnfinished);

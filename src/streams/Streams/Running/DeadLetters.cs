@@ -28,7 +28,7 @@ internal static class DeadLetters
             CreateHeader("__streams.errors.partition", record.Partition.ToString(CultureInfo.InvariantCulture)),
             CreateHeader("__streams.errors.offset", record.Offset.ToString(CultureInfo.InvariantCulture)),
         ];
-        // The next commit waits for it, and fails if it cannot be written.
+        // This only queues the record. The next commit waits for its delivery, and fails if it cannot be written.
         producer.PostAsync(topic, record.Key, record.Value, headers, timestamp: record.Timestamp)
             .AsTask()
             .GetAwaiter()

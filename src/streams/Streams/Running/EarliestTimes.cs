@@ -5,19 +5,20 @@ namespace Milena.Streams;
 /// </summary>
 internal sealed class EarliestTimes
 {
-    /// <summary>Records of one block share an entry, which bounds the memory.</summary>
+    /// <summary>Offsets are grouped into blocks of this size, with at most one entry each, to limit memory.</summary>
     private const int BlockRecords = 1024;
 
     /// <summary>
-    /// Both members ascend. An entry's time is the earliest from the previous entry's offset to the end of the range.
+    /// A monotonic queue: offsets and times both ascend. Each entry holds the earliest timestamp of all records after
+    /// the previous entry's offset.
     /// </summary>
     private readonly List<(long LastOffset, long TimeMs)> _entries = [];
 
     public long EndOffset { get; private set; }
 
     /// <summary>
-    /// May be that of a removed record in the block of the first offset. <see cref="long.MaxValue"/> if the range has
-    /// no record.
+    /// The earliest timestamp, or <see cref="long.MaxValue"/> if the range has no record. It may be too early, because
+    /// records that were removed from the first block can still count.
     /// </summary>
     public long EarliestMs => _entries.Count == 0 ? long.MaxValue : _entries[0].TimeMs;
 
@@ -26,7 +27,7 @@ internal sealed class EarliestTimes
         SkipTo(offset + 1);
         if (timeMs < 0)
         {
-            // A task drops such a record.
+            // Tasks drop records with negative timestamps, so these do not count.
             return;
         }
 

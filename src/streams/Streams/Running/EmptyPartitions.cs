@@ -12,7 +12,7 @@ internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
     /// <summary>When the task began to wait for each partition that it has read to the end.</summary>
     private readonly Dictionary<TopicPartition, long> _idleSince = [];
 
-    /// <summary>Whether the earliest record that waits may be taken.</summary>
+    /// <summary>Returns whether the task may process its earliest buffered record now.</summary>
     /// <param name="lag">The number of unread records of a partition; null until the broker has reported it.</param>
     public bool MayProceed(StreamTask task, Func<TopicPartition, long?> lag)
     {
@@ -33,6 +33,7 @@ internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
             }
             else if (lag(queue.Partition) != 0)
             {
+                // The partition has unread records, or its lag is unknown.
                 _idleSince.Remove(queue.Partition);
                 mayProceed = false;
             }

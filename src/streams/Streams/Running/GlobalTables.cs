@@ -14,7 +14,7 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         _task?.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value) ?? [];
 
     /// <summary>Reads the topics from their beginning, and continues until it is cancelled.</summary>
-    /// <param name="caughtUp">Completed when all is read that was there at the start.</param>
+    /// <param name="caughtUp">Completed when all records that existed at the start have been read.</param>
     public async Task RunAsync(TaskCompletionSource caughtUp, CancellationToken stopping)
     {
         var nodes = setup.GlobalSubtopologies.SelectMany(subtopology => subtopology.Nodes).ToList();
@@ -26,7 +26,7 @@ internal sealed class GlobalTables(ApplicationSetup setup)
 
         var context = new TaskContext(
             setup.ApplicationId,
-            new TaskId(-1, 0),
+            new TaskId(Subtopology: -1, Partition: 0),
             NoOutput.Instance,
             setup.Options.Time,
             new Dictionary<string, IStateStore>(),
@@ -35,7 +35,7 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         _task = new StreamTask(setup.Topology, nodes, context, errors);
         _task.Open();
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-            null, setup.Reading with { OffsetReset = OffsetReset.Earliest });
+            group: null, setup.Reading with { OffsetReset = OffsetReset.Earliest });
         var topicNames = nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics).Distinct().ToList();
         var partitions = await ListPartitionsAsync(topicNames, stopping);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, stopping);

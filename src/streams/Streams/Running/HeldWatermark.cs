@@ -2,8 +2,8 @@ namespace Milena.Streams;
 
 /// <summary>A watermark that was behind its task's stream time both before and after the idle interval.</summary>
 /// <param name="LatestMs">
-/// The task's stream time before the interval. An idle writer counts only as having reached this time, because newer
-/// input may have arrived for it too.
+/// The task's stream time before the interval. An idle writer (an upstream task without input) is assumed to have
+/// reached this time, but no later one, because it may have received new input during the interval.
 /// </param>
 /// <param name="DoneOffset">The offset up to which the task has processed the partition after the interval.</param>
 internal sealed record HeldWatermark(Watermark Watermark, long LatestMs, long DoneOffset)
@@ -11,7 +11,7 @@ internal sealed record HeldWatermark(Watermark Watermark, long LatestMs, long Do
     private static readonly TimeSpan MinIdleInterval = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Waits for the time after which a writer counts as idle.</summary>
-    /// <returns>The watermarks that held something back both before and after the wait.</returns>
+    /// <returns>The watermarks that were behind their task's stream time both before and after the wait.</returns>
     public static async Task<List<HeldWatermark>> WaitForStalledAsync(
         Func<IEnumerable<Watermark>> watermarks, StreamsOptions options, CancellationToken stopping)
     {

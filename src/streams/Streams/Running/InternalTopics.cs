@@ -20,7 +20,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
     private readonly SemaphoreSlim _mutex = new(1, 1);
 
-    /// <summary>The last seen partition counts of the source and repartition topics. Replaced, never changed.</summary>
+    /// <summary>The last seen partition counts of the source and repartition topics. Copy-on-write.</summary>
     private volatile IReadOnlyDictionary<string, int> _knownPartitionCounts = new Dictionary<string, int>();
 
     /// <summary>The internal topics that are known to have existed.</summary>
@@ -110,7 +110,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     {
         var needed = setup.Topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
             .Where(topic => !setup.Topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
-        for (var isFirst = true; ; isFirst = false)
+        for (var isFirstAttempt = true; ; isFirstAttempt = false)
         {
             var found = await setup.Client.Admin.DescribeTopicsAsync(needed, cancellation: cancellation);
             if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition)
@@ -126,7 +126,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
                 return partitions;
             }
 
-            if (isFirst)
+            if (isFirstAttempt)
             {
                 Waiting(setup.Logger, setup.ApplicationId, string.Join(", ", found.Errors.Keys));
             }
@@ -168,8 +168,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     }
 
     /// <summary>
-    /// Gives a repartition topic the partition count of the topics that it is joined with, or else of its source
-    /// topics. It keeps that count when they grow.
+    /// Adds the partition count of each repartition topic: the count of the topics that it is joined with, or else of
+    /// its source topics. An existing repartition topic keeps its count even if those topics have grown.
     /// </summary>
     private void AddRepartitionCounts(Dictionary<string, int> partitions, Dictionary<string, int> existing)
     {
@@ -255,7 +255,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
             var counts = string.Join(", ", topics.Select(topic => $"{topic}: {partitions[topic]}"));
             var problem = $"Topics that are joined need equal numbers of partitions, and these have {counts}.";
-            // A derived partition count matched the other topics when its topic was created.
+            // A derived partition count matched the joined topics when the repartition topic was created. So a mismatch
+            // means that one of the topics has changed since.
             var hasDerivedCount = setup.Topology.InternalTopics.Any(
                 topic => topic.Value is null && topics.Contains(setup.Names.ResolveTopic(topic.Key)));
             if (hasDerivedCount)
@@ -273,7 +274,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         setup.Options.ReplicationFactor,
         new("cleanup.policy", "delete"),
         new("retention.ms", "-1"),
-        new("segment.bytes", "52428800"));
+        new("segment.bytes", "52428800")); // 50 MiB
 
     private IEnumerable<NewTopic> DefineChangelogTopics(Subtopology subtopology, Dictionary<string, int> partitions)
     {
@@ -305,9 +306,9 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         foreach (var topic in setup.Subtopologies.Where(setup.HasState)
             .SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys)))
         {
-            if (_knownPartitionCounts.TryGetValue(topic, out var before) && before != partitions[topic])
+            if (_knownPartitionCounts.TryGetValue(topic, out var previousCount) && previousCount != partitions[topic])
             {
-                throw CreatePartitionCountError(topic, partitions[topic], before);
+                throw CreatePartitionCountError(topic, partitions[topic], previousCount);
             }
         }
     }
@@ -325,8 +326,8 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     {
         if (changelog.Partitions < existingCount)
         {
-            // A source topic with more partitions may have been deleted. That is ruled out only at the start and
-            // without patterns, when all sources exist.
+            // The changelog has more partitions than needed. That is fine if a source topic with more partitions was
+            // deleted. At the first start and without patterns, all source topics exist, so it is an error.
             if (_knownPartitionCounts.Count == 0 && subtopology.Sources.All(source => source.Pattern is null))
             {
                 throw CreatePartitionCountError(
@@ -381,7 +382,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     {
         var grown = await setup.Client.Admin.CreatePartitionsAsync(
             topics.Select(topic => new NewPartitions(topic.Name, topic.Partitions!.Value)), cancellation: cancellation);
-        // Another instance may have done it just now.
+        // InvalidPartitions is expected if another instance has just added the same partitions.
         if (grown.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.InvalidPartitions) is { } error)
         {
             throw error;

@@ -17,7 +17,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     private static readonly TimeSpan EndOffsetsTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).
+    /// The minimum time to keep the local state of tasks that run on other instances (<c>state.cleanup.delay.ms</c>).
     /// </summary>
     private static readonly TimeSpan CleanupDelay = TimeSpan.FromMinutes(10);
 
@@ -48,8 +48,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     /// Loads a task's stores from the local disk if their changelogs can continue from there, and records the offsets
     /// in the task.
     /// </summary>
-    /// <param name="starts">Where the changelogs begin.</param>
-    /// <param name="ends">Where they end.</param>
+    /// <param name="starts">The start offsets of the changelogs.</param>
+    /// <param name="ends">The end offsets of the changelogs.</param>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task LoadAsync(
         ThreadTask task,
@@ -192,8 +192,8 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     }
 
     /// <summary>
-    /// Whether a topic still has all tombstones written since a time. Only half of their retention counts, to leave
-    /// time for reading the topic.
+    /// Whether compaction cannot yet have removed any tombstone written since the given time. Allows only half of
+    /// <c>delete.retention.ms</c>, to leave time for reading the topic.
     /// </summary>
     private async Task<bool> HasTombstonesSinceAsync(string topic, DateTimeOffset time, CancellationToken cancellation)
     {

@@ -4,10 +4,10 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Reads the timestamps of the records that a task has yet to read, to find the earliest.</summary>
+/// <summary>Reads ahead of a task, to find the earliest timestamp among the task's unread records.</summary>
 /// <remarks>
-/// Writers report only how far they are now. Without the timestamps, a task that is far behind would keep all windows
-/// open until it has caught up.
+/// Upstream tasks report only their current time, which says nothing about the backlog. Without the lookahead, a task
+/// that is far behind would keep all windows open until it has caught up.
 /// </remarks>
 internal sealed class Lookahead : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class Lookahead : IAsyncDisposable
     /// <summary>If the lookahead has more records to read, the task pauses until it is done.</summary>
     private const int MaxRecordsWithoutPause = 200_000;
 
-    /// <summary>An open transaction may block the read.</summary>
+    /// <summary>Reading gives up after this many empty polls in a row, since an open transaction may block it.</summary>
     private const int MaxEmptyPolls = 20;
 
     private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(100);
@@ -25,14 +25,14 @@ internal sealed class Lookahead : IAsyncDisposable
     private readonly BorrowedBytes _bytes = new();
     private readonly Consumer<ArraySegment<byte>, ArraySegment<byte>> _consumer;
 
-    /// <summary>An entry ends with the task of its watermark.</summary>
+    /// <summary>The timestamps read so far. The keys are weak, so an entry is collected after its task ends.</summary>
     private readonly ConditionalWeakTable<Watermark, EarliestTimes> _times = [];
 
     public Lookahead(MilenaClient client, ConsumerOptions reading) =>
-        _consumer = client.CreateConsumer(null, reading, _bytes, _bytes);
+        _consumer = client.CreateConsumer(group: null, reading, _bytes, _bytes);
 
-    /// <summary>Reads each record once, however often it is called.</summary>
-    /// <returns>The earliest timestamp up to the end offset, for the tasks that are far from that end.</returns>
+    /// <summary>Reads up to the given end offsets, skipping the records that earlier calls have read.</summary>
+    /// <returns>The earliest unprocessed timestamp for each watermark whose task lags far behind.</returns>
     public async Task<Dictionary<Watermark, long>> FindEarliestAsync(
         IEnumerable<(HeldWatermark Held, long EndOffset)> ranges, CancellationToken cancellation)
     {

@@ -23,7 +23,7 @@ internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memb
     private Moment _confirmedAt = Moment.Now(setup.Options.Time);
 
     /// <summary>Call it when the group has accepted a request from the thread.</summary>
-    /// <param name="sentAt">When that was sent.</param>
+    /// <param name="sentAt">When the accepted request was sent.</param>
     public void Confirm(Moment sentAt) => _confirmedAt = sentAt;
 
     /// <summary>
@@ -57,13 +57,14 @@ internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memb
 }
 
 /// <summary>
-/// A time on both clocks, because the monotonic clock stops while a machine sleeps, and the wall clock can be set.
+/// A reading of both the monotonic clock and the wall clock. Neither is enough alone: the monotonic clock stops while a
+/// machine sleeps, and the wall clock can be set back.
 /// </summary>
 internal readonly record struct Moment(long Timestamp, DateTimeOffset Utc)
 {
     public static Moment Now(TimeProvider time) => new(time.GetTimestamp(), time.GetUtcNow());
 
-    /// <summary>The elapsed time, by the clock that shows more.</summary>
+    /// <summary>Returns the larger of the elapsed times that the two clocks show.</summary>
     public TimeSpan GetElapsedSince(in Moment before, TimeProvider time)
     {
         var monotonic = time.GetElapsedTime(before.Timestamp, Timestamp);

@@ -14,27 +14,30 @@ internal sealed class MissedTombstonesException(TopicPartition partition)
         $"Compaction has removed tombstones of {partition} that may be unread. The table is compared with its topic.");
 
 /// <summary>
-/// Keeps the <see cref="StreamsOptions.Tables"/> of one task free of rows whose tombstones were removed before the task
-/// read them.
+/// Deletes stale rows from the <see cref="StreamsOptions.Tables"/> of one task. A row is stale if compaction removed its
+/// tombstone before the task read it.
 /// </summary>
 /// <remarks>
-/// Before the task opens, each key that its topic no longer has gets a tombstone, ahead of all records. So no offset is
-/// committed without the repair. Before each commit, the purged offset must be verified. A false alarm costs a restart
-/// and a read of the partition, and drops expired rows.
+/// The "purged offset" of a partition is the offset below which compaction may have removed tombstones.
+/// Before the task opens, a tombstone is queued for each stored key that is no longer in the topic. These tombstones
+/// precede all other records, so no offset is committed without the repair. Before each commit, the purged offset is
+/// checked again. A false positive costs a restart and a full read of the partition, and also deletes rows whose
+/// records have expired from the topic.
 /// </remarks>
 internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTask task)
 {
     private const int BytesPerHash = 64;
 
     /// <summary>
-    /// No tombstone below this offset is still needed. A partition whose leader has no purged offset has no entry.
+    /// For each partition, the offset below which the task needs no more tombstones. A partition has no entry if its
+    /// leader does not report a purged offset.
     /// </summary>
     private readonly Dictionary<TopicPartition, long> _verifiedOffsets = [];
     private readonly List<(TopicPartition Partition, long Committed, List<byte[]> Keys)> _missed = [];
 
     /// <summary>
-    /// Call it before a commit, and after its records were fetched: a broker raises the purged offset before it removes
-    /// anything.
+    /// Checks that no tombstone was missed. Call it after the records were fetched, and before they are committed.
+    /// That order is safe, because a broker raises the purged offset before it removes a tombstone.
     /// </summary>
     /// <exception cref="MissedTombstonesException">The work must not be committed.</exception>
     public static async Task CheckAsync(
@@ -59,8 +62,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         foreach (var (partition, purged) in await PurgedOffsets.FindAsync(
             setup.Client, owners.Keys, CancellationToken.None))
         {
-            // Not even an offset below the purged one is safe to commit: the next leader may have a lower one, and no
-            // start would repair then.
+            // Do not commit even an offset below the purged offset. The next leader may report a lower purged offset,
+            // and a restarted task would then not notice that it needs a repair.
             var verified = owners[partition]._verifiedOffsets;
             if (purged > verified[partition])
             {
@@ -72,7 +75,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     }
 
     /// <summary>
-    /// Call it when the stores are restored, and before the task's first fetch. It may run on any thread.
+    /// Finds the keys whose tombstones were missed. Call it, on any thread, after the stores are restored and before
+    /// the task's first fetch.
     /// </summary>
     /// <param name="committed">The offset at which the task continues in each of its partitions; 0 for none.</param>
     /// <exception cref="ClientException">The topics cannot be read.</exception>
@@ -142,8 +146,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
         {
-            // Retention removes keys too, and their rows must stay. It has removed none while the partition starts at
-            // 0.
+            // The cleanup policy cannot be read. If retention has removed a key, its row must stay. A start offset of 0
+            // proves that retention has removed nothing, so only then is the comparison safe.
             var starts = await setup.Client.Admin.ListOffsetsAsync(
                 new Dictionary<TopicPartition, OffsetSpec> { [partition] = OffsetSpec.Earliest },
                 cancellation: cancellation);
@@ -158,8 +162,8 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     }
 
     /// <summary>
-    /// The stores' keys that have no value in the topic. Deleting one early is harmless: any later record of it is
-    /// still read.
+    /// Returns the stored keys that have no value in the topic. Deleting a key too early is harmless, because the task
+    /// still reads all later records for that key.
     /// </summary>
     private async Task<List<byte[]>> FindDeletedKeysAsync(
         TopicPartition partition,
@@ -169,7 +173,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         CancellationToken cancellation)
     {
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-            null, setup.ReadingStores with { OffsetReset = OffsetReset.Earliest });
+            group: null, setup.ReadingStores with { OffsetReset = OffsetReset.Earliest });
         var start = (await consumer.BeginningOffsetsAsync([partition], cancellation))[partition];
 
         // A new leader's last stable offset can be too low for a moment.

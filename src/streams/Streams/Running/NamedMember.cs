@@ -9,11 +9,11 @@ namespace Milena.Streams;
 /// removed when the thread ends, and before it starts again.
 /// </summary>
 /// <remarks>
-/// A rebalance waits until a dead member's session expires, and each new coordinator restarts that timer, so the wait
-/// never ends while nodes are killed in turn. The old member is removed, not replaced, because a replacement causes no
-/// rebalance: tasks that it was about to hand over would stay unassigned.
+/// Without the removal, a rebalance waits until a dead member's session expires. Each new coordinator restarts that
+/// timer, so the wait never ends while nodes are killed in turn. Rejoining under the same name is not enough, because
+/// that causes no rebalance: tasks that the old member was about to hand over would stay unassigned.
 /// </remarks>
-/// <param name="thread">Its number, from 0 on.</param>
+/// <param name="thread">The zero-based index of the thread.</param>
 internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
 {
     /// <summary>A short timeout for leaving, because no coordinator responds if all nodes stop at once.</summary>
@@ -44,7 +44,7 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
     /// Called after the thread's consumer is closed, because a static member does not leave by itself.
     /// </summary>
     /// <param name="isForGood">
-    /// Whether the thread does not come back. Then the member is removed, whatever the options say.
+    /// True if the thread will not start again. The member is then removed regardless of the options.
     /// </param>
     public async Task LeaveAsync(bool isForGood = false)
     {

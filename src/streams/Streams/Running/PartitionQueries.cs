@@ -2,25 +2,25 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Which partitions a query asks, and how recent their state has to be.</summary>
+/// <summary>Selects the partitions to query, and how up to date their state must be.</summary>
 public sealed record QueryScope
 {
     /// <summary>The partitions to ask; null for all that this instance has.</summary>
     public IReadOnlyCollection<int>? Partitions { get; init; }
 
     /// <summary>
-    /// The offsets of input records that the state has to include (<c>PositionBound</c>): that of a record that was
+    /// The input offsets that the state must include (<c>PositionBound</c>). Typically the offset of a record that was
     /// just sent, or the <see cref="QueryResult{T}.Position"/> of an earlier result.
     /// </summary>
     public IReadOnlyDictionary<TopicPartition, long> Bound { get; init; } = new Dictionary<TopicPartition, long>();
 
     /// <summary>
-    /// Whether standby copies respond too. They do not know their position, so they meet no <see cref="Bound"/>.
+    /// Whether to query standby copies too. Their position is unknown, so they never satisfy a <see cref="Bound"/>.
     /// </summary>
     public bool WithCopies { get; init; }
 }
 
-/// <summary>What became of a query in one partition.</summary>
+/// <summary>The outcome of a query in one partition.</summary>
 public enum PartitionOutcome
 {
     /// <summary>The partition has responded.</summary>
@@ -54,8 +54,8 @@ public sealed record PartitionResult<T>(
 public sealed record QueryResult<T>(IReadOnlyDictionary<int, PartitionResult<T>> Partitions)
 {
     /// <summary>
-    /// The positions of all partitions that have responded. As the bound of a later query, it keeps that from seeing
-    /// older state.
+    /// The positions of all partitions that have responded. Pass them as the bound of a later query to ensure that it
+    /// does not see older state.
     /// </summary>
     public IReadOnlyDictionary<TopicPartition, long> Position =>
         Partitions.Values.Where(partition => partition.Outcome == PartitionOutcome.Answered)
@@ -81,9 +81,10 @@ public static class PartitionQueries
     /// <typeparam name="T">What the query returns.</typeparam>
     /// <param name="store">The name of the table's store.</param>
     /// <param name="query">
-    /// Called for each partition. It has to read all that it returns, as <c>ToList</c> does: the task may end later.
+    /// Called for each partition. It must materialize its result, for example with <c>ToList</c>, because the store
+    /// may be closed afterwards.
     /// </param>
-    /// <param name="scope">Null for all active partitions of this instance, as they are.</param>
+    /// <param name="scope">Null to query all active partitions of this instance, without a bound.</param>
     /// <exception cref="StreamsException">
     /// There is no such store, it has other types, or it is global and so has no partitions.
     /// </exception>
@@ -150,7 +151,7 @@ public static class PartitionQueries
         void AddResult(StreamTask task, Dictionary<TopicPartition, long>? position, Func<bool> isStillHere)
         {
             var result = RunQuery(task, position);
-            // A store that was closed during the query has looked empty.
+            // A closed store appears empty, so discard the result if the task left during the query.
             results[task.Id.Partition] = isStillHere()
                 ? result
                 : new(PartitionOutcome.NotHere, default, UnknownPosition);

@@ -19,7 +19,8 @@ internal sealed partial class PlainCommits(
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long an ending task waits for its service calls. A silent service must not hold up a rebalance or a stop.
+    /// How long a closing task waits for its service calls. An unresponsive service must not block a rebalance or
+    /// a shutdown.
     /// </summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
@@ -116,9 +117,9 @@ internal sealed partial class PlainCommits(
 
     /// <summary>Writes the tasks' held-back updates first, and then the changes of their stores.</summary>
     /// <remarks>
-    /// An offset stays before a record that waits for a call. That is not enough where a store or a scheduled action
-    /// has caused the call: with the store's change written, reading the record again would not cause it again. Such a
-    /// task writes and commits when these calls have ended.
+    /// The committed offset never passes a record that waits for a service call, so reprocessing normally repeats the
+    /// call. But if a store change or a scheduled action caused the call, reprocessing would not repeat it once the
+    /// store is written. A task with such calls therefore postpones its write and its commit until they have ended.
     /// </remarks>
     protected override async Task WriteAsync(List<RunningTask> tasks)
     {

@@ -19,7 +19,7 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
     private long _purgedAt = setup.Options.Time.GetTimestamp();
 
     /// <summary>Deletes the records below these offsets in the background, at most once per purge interval.</summary>
-    /// <param name="tasks">They have committed just now, and processed nothing since.</param>
+    /// <param name="tasks">Tasks that have just committed, and have processed nothing since.</param>
     public void PurgeIfDue(
         IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
     {

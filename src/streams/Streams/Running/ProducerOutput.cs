@@ -8,15 +8,17 @@ namespace Milena.Streams;
 /// <summary>Sends the output and changelog records of one thread's tasks through its producer.</summary>
 /// <param name="isTransactional">Whether the producer has a transaction, which may fail.</param>
 /// <param name="produced">Counts the records that are sent, without those for changelogs.</param>
-/// <param name="traffic">Counts those that are sent to its sink; null for none.</param>
+/// <param name="traffic">Counts the records that are sent to its sink topic; null to disable counting.</param>
 internal sealed class ProducerOutput(
     MilenaClient client, Producer producer, bool isTransactional, Throughput produced, TopicTraffic? traffic)
     : IOutput
 {
-    /// <summary>Each record that waits for space holds its bytes outside of the producer's buffer.</summary>
+    /// <summary>
+    /// The limit on service threads. It is low, because each pending record holds memory outside the producer's buffer.
+    /// </summary>
     private const int MaxPendingSendsInService = 8;
 
-    /// <summary>Higher, because an application blocks a thread of the pool at this limit.</summary>
+    /// <summary>The limit elsewhere. It is higher, because reaching it blocks a thread pool thread.</summary>
     private const int MaxPendingSends = 256;
 
     private static readonly ISerde<byte[]> BytesSerde = Serdes.For<byte[]>();
@@ -25,26 +27,26 @@ internal sealed class ProducerOutput(
     private readonly ConcurrentDictionary<string, int> _partitionCounts = new();
 
     /// <summary>
-    /// Newer partition counts, of topics for which a partitioner has chosen a partition beyond
-    /// <see cref="PartitionsOf"/>.
+    /// Partition counts that were fetched again, because a partitioner chose a partition beyond the count that
+    /// <see cref="PartitionsOf"/> has cached.
     /// </summary>
     private readonly Dictionary<string, int> _refreshedPartitionCounts = [];
     private readonly List<Task> _pendingSends = [];
     private long _sentToSink;
 
     /// <summary>
-    /// Whether <see cref="_pendingSends"/> is known to hold an error. No commit can pass it, so later records are
-    /// dropped.
+    /// Whether a send in <see cref="_pendingSends"/> is known to have failed. The next commit will then fail too, so
+    /// later records are dropped.
     /// </summary>
     private bool _hasFailed;
 
     /// <summary>Whether anything was written since <see cref="Clear"/>.</summary>
     public bool HasWritten { get; private set; }
 
-    /// <summary>Whether records wait for space in the producer. Until then, nothing more should be written.</summary>
+    /// <summary>Whether records wait for space in the producer. While true, callers should not write more.</summary>
     public bool IsFull => _pendingSends.Count > 0;
 
-    /// <summary>Asks the cluster once for each topic, and waits for the result.</summary>
+    /// <summary>Returns the cached partition count. The first call for a topic blocks to query the cluster.</summary>
     public int PartitionsOf(string topic) =>
         _partitionCounts.GetOrAdd(topic, static (name, output) => output.CountPartitions(name), this);
 
@@ -158,8 +160,8 @@ internal sealed class ProducerOutput(
         client.Admin.DescribeTopicAsync(topic).GetAwaiter().GetResult().Partitions.Count;
 
     /// <summary>
-    /// The producer would wait for a missing partition and fail later, too late for the handler that may skip the
-    /// record.
+    /// Fails immediately if the partition does not exist. The producer would wait for it and fail later, when the
+    /// error handler can no longer skip the record.
     /// </summary>
     private void ThrowIfPartitionMissing(string topic, int partition)
     {
@@ -195,12 +197,12 @@ internal sealed class ProducerOutput(
     }
 
     /// <summary>
-    /// One input record may have more results than a node has memory. An error is left for
-    /// <see cref="WaitForCapacityAsync"/>.
+    /// Blocks until the pending sends complete, because the results of one input record could otherwise exhaust the
+    /// memory. A send error is thrown later, by <see cref="WaitForCapacityAsync"/>.
     /// </summary>
     /// <remarks>
-    /// Also, each record queues behind a waiting one. Without this pause, a whole flush would take the producer's slow
-    /// path.
+    /// Blocking also helps throughput: once one record waits, all later records queue behind it, so the rest of a flush
+    /// would take the producer's slow path.
     /// </remarks>
     private void BlockForCapacity()
     {

@@ -25,7 +25,7 @@ internal static class PurgedOffsets
 
         return found.Values;
 
-        // The usual route asks for metadata first, which would double the requests of each commit.
+        // Route by cached metadata. The default routing requests metadata first, doubling the requests of each commit.
         async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteToLeadersAsync(
             PendingKeys<TopicPartition> pending, CancellationToken token)
         {
@@ -54,7 +54,7 @@ internal static class PurgedOffsets
             }
 
             return [.. leaders.GroupBy(leader => leader.Value, leader => leader.Key)
-                .Select(ofBroker => new BrokerBatch<TopicPartition>(ofBroker.Key, [.. ofBroker], ConnectionUse.Calls))];
+                .Select(partitionsOfBroker => new BrokerBatch<TopicPartition>(partitionsOfBroker.Key, [.. partitionsOfBroker], ConnectionUse.Calls))];
         }
 
         Task SendAsync(AdminRequest<TopicPartition, long> request) =>

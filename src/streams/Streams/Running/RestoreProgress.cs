@@ -11,6 +11,6 @@ public sealed record RestoreProgress(string Store, int Partition, long Start, lo
     /// <summary>Whether the restore has reached its end offset.</summary>
     public bool IsComplete => Position >= End;
 
-    /// <summary>From 0 to 1.</summary>
+    /// <summary>The completed fraction of the restore, from 0 to 1.</summary>
     public double Share => End > Start ? (Position - Start) / (double)(End - Start) : 1;
 }

@@ -3,8 +3,8 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>How far a failed attempt had come in a partition.</summary>
-/// <param name="Offset">That of the last record that it took.</param>
+/// <summary>The progress of a failed processing attempt in one partition.</summary>
+/// <param name="Offset">The offset of the last record that the attempt started to process.</param>
 /// <param name="WasRejected">
 /// Whether the cluster has rejected a result. The record that is at fault may then be any one up to the offset.
 /// </param>
@@ -13,7 +13,8 @@ internal readonly record struct FailedAttempt(long Offset, bool WasRejected)
     private const int RecordsPerCommit = 256;
 
     /// <summary>
-    /// Whether to commit after a record, so that the next attempt begins nearer to the one whose result is rejected.
+    /// Whether to commit after a record, so that the next attempt starts closer to the record whose result is rejected.
+    /// Commits follow every record near the failed offset, and every <see cref="RecordsPerCommit"/> records before that.
     /// </summary>
     public bool ShouldCommitAfter(long offset)
     {
@@ -29,11 +30,16 @@ internal readonly record struct FailedAttempt(long Offset, bool WasRejected)
 
 /// <summary>Remembers how far a thread had come in each partition when a record made it fail.</summary>
 /// <remarks>
-/// A record that fails may have made only some of its state changes, so usually nothing is committed. To avoid writing
-/// the same results in every attempt, the next attempt commits just before the last record that the failed one took.
-/// Until then, tables hold back no updates. So an update that cannot be written fails at its own record, and not at
-/// that commit. With <see cref="StreamsOptions.CommitsAtFailure"/>, the first attempt already rolls back the record's
-/// changes and commits. Later attempts send the record's results only when all of them are computed.
+/// <para>
+/// A failed record may have made only some of its state changes, so usually nothing is committed. To avoid writing the
+/// same results in every attempt, the next attempt commits just before the record at which the previous attempt failed.
+/// Up to that record, tables do not buffer updates. An update that cannot be written therefore fails at the record that
+/// caused it, instead of failing the commit.
+/// </para>
+/// <para>
+/// With <see cref="StreamsOptions.CommitsAtFailure"/>, the first attempt already rolls back the failed record's changes
+/// and commits. Later attempts send that record's results only after all of them are computed.
+/// </para>
 /// </remarks>
 internal sealed class Retries
 {
@@ -49,7 +55,7 @@ internal sealed class Retries
             }
             else if (queue.DoneOffset is { } doneOffset)
             {
-                // Windows may close, and fail, before the task has taken a record.
+                // Emitting closed windows can fail before the task has processed any record.
                 _attempts[queue.Partition] = new FailedAttempt(doneOffset - 1, wasRejected);
             }
         }

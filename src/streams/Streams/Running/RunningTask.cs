@@ -4,12 +4,12 @@ using Milena.Platform;
 
 namespace Milena.Streams;
 
-/// <summary>A task of this instance, from the start of its restore on.</summary>
+/// <summary>An active task of this instance. It first restores its state, and then processes records.</summary>
 internal sealed class RunningTask
 {
     private readonly Dictionary<TopicPartition, CommittedOffset> _committed = [];
 
-    /// <summary>The offsets that the group had committed when the task came here.</summary>
+    /// <summary>The offsets that the group had committed when the task was assigned to this instance.</summary>
     private readonly Dictionary<TopicPartition, long> _startOffsets = [];
     private readonly CancellationTokenSource _closing;
     private readonly Task _restoring;
@@ -39,17 +39,17 @@ internal sealed class RunningTask
     /// <summary>Null without <see cref="StreamsOptions.Tables"/>.</summary>
     public MissedTombstones? Tombstones { get; init; }
 
-    /// <summary>Partitions that give no records for the moment.</summary>
+    /// <summary>The partitions that are currently paused in the consumer.</summary>
     public HashSet<TopicPartition> Paused { get; } = [];
 
-    /// <summary>Whether it has begun to process.</summary>
+    /// <summary>Whether the task is open and has started to process records.</summary>
     public bool IsAnnounced { get; set; }
 
     /// <summary>Whether an earlier attempt has failed while it read one of the task's partitions.</summary>
     public bool IsRetried { get; set; }
 
     /// <summary>
-    /// Whether its commit waits for its service calls. It takes no record and runs no scheduled action till then.
+    /// Whether the task's commit waits for service calls. Meanwhile, the task runs no records and no scheduled actions.
     /// </summary>
     public bool AwaitsCalls { get; set; }
 
@@ -133,11 +133,11 @@ internal sealed class RunningTask
     }
 
     /// <inheritdoc cref="StreamTask.Close" path="/param"/>
-    public async Task CloseAsync(Action keep)
+    public async Task CloseAsync(Action saveStores)
     {
         await _closing.CancelAsync();
         await (_tombstoneSearch ?? _restoring).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Task.Close(keep);
+        Task.Close(saveStores);
         _closing.Dispose();
     }
 

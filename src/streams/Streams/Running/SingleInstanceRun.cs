@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// Runs a whole topology for one reader. It has no group and no internal topics in the cluster, and its state is in
-/// memory and ends with the reader.
+/// Runs a whole topology in memory for a single caller, which enumerates the results. It uses no consumer group and
+/// creates no internal topics. Its state is discarded when the enumeration ends.
 /// </summary>
 /// <remarks>Records that are already in the topics are processed in timestamp order, across all partitions.</remarks>
 /// <param name="application">The name used in messages, and in the names of the in-memory internal topics.</param>
@@ -52,7 +52,7 @@ internal sealed class SingleInstanceRun(
             }
         }
 
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(group: null, options.Consumer);
         var positions = (await consumer.EndOffsetsAsync(fromLatest, cancellation)).ToDictionary();
         foreach (var (partition, offset) in await consumer.BeginningOffsetsAsync(fromEarliest, cancellation))
         {
@@ -64,7 +64,7 @@ internal sealed class SingleInstanceRun(
 
     /// <param name="startOffsets">The next offset to read of each partition.</param>
     /// <param name="results">The queue into which the topology's steps put the results for the reader.</param>
-    /// <returns>These results, until it is cancelled.</returns>
+    /// <returns>The queued results, until the run is cancelled.</returns>
     /// <exception cref="StreamsException">A record cannot be processed.</exception>
     public async IAsyncEnumerable<T> RunAsync<T>(
         IReadOnlyDictionary<TopicPartition, long> startOffsets,
@@ -80,7 +80,7 @@ internal sealed class SingleInstanceRun(
             Subtopology.SplitTopology(topology).SelectMany(subtopology => subtopology.Nodes),
             context,
             errors);
-        await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
+        await using var consumer = client.CreateConsumer<byte[], byte[]>(group: null, options.Consumer);
         var endOffsets = await consumer.EndOffsetsAsync(startOffsets.Keys, cancellation);
         var lagging = endOffsets.Where(end => end.Value > startOffsets[end.Key]).ToDictionary();
         consumer.Assign(startOffsets);
@@ -180,14 +180,14 @@ internal sealed class SingleInstanceRun(
         var globalStores = new Dictionary<string, IStateStore>();
         return new TaskContext(application, new TaskId(0, 0), output, options.Time, globalStores, dropped)
         {
-            Memory = new StateMemory(null, 0, options.ReserveMemory),
+            Memory = new StateMemory(disk: null, maxBytes: 0, options.ReserveMemory),
             Watermarks = new Watermarks([.. upstreamTopics]),
         };
     }
 
     /// <summary>
-    /// Processes a record, and does what is due. A watermark must not overtake the records on their way through an
-    /// internal topic.
+    /// Processes one record, and then runs the time-driven work. That work is skipped while records are still in an
+    /// internal topic, because a watermark must not advance past them.
     /// </summary>
     /// <returns>Whether a record was processed or a scheduled action called.</returns>
     private static bool ProcessAndPunctuate(

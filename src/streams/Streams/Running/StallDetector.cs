@@ -5,11 +5,12 @@ namespace Milena.Streams;
 
 /// <summary>Finds how long tasks of an application have had records to read without committing any.</summary>
 /// <remarks>
-/// It asks only the brokers, so it sees the tasks of all instances, whatever holds them up. A task counts as a whole,
-/// because it rightly leaves one partition unread while another has earlier records. One caller at a time.
+/// The detector queries only the brokers, so it sees the tasks of all instances, whatever blocks them. Progress is
+/// measured per task, not per partition, because a healthy task leaves one partition unread while another has earlier
+/// records. Not thread-safe.
 /// </remarks>
 /// <param name="options">
-/// Those of the application, for its clock and for where it begins without a committed offset.
+/// The application's options, for the clock and for the start offsets of partitions without a committed offset.
 /// </param>
 internal sealed class StallDetector(
     MilenaClient client, Topology topology, string applicationId, StreamsOptions options)
@@ -31,7 +32,7 @@ internal sealed class StallDetector(
     private sealed record Input(TaskId Task, TopicPartition Partition, long Position, long End);
 
     /// <param name="Position">The sum of the task's committed offsets.</param>
-    /// <param name="WaitingSince">The timestamp at which a record was first seen to wait there.</param>
+    /// <param name="WaitingSince">When an unread record was first seen at this position; null if none was.</param>
     private sealed record TaskState(long Position, long? WaitingSince);
 
     /// <summary>
@@ -40,7 +41,7 @@ internal sealed class StallDetector(
     public void Reset() => _tasks.Clear();
 
     /// <returns>
-    /// The longest time for which a task has stood still with input, as far as the calls have seen it.
+    /// The longest time for which a task has had input but made no progress, as observed by the calls so far.
     /// </returns>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<TimeSpan> MeasureStallAsync(CancellationToken cancellation)

@@ -35,9 +35,9 @@ internal static class StandbyPlan
             setup.HasState(setup.Subtopologies.First(subtopology => subtopology.Id == task.Subtopology));
     }
 
-    /// <param name="instances">Each with the tasks that it runs and those that it copies already.</param>
+    /// <param name="instances">For each instance, its active tasks and its current standby copies.</param>
     /// <param name="copies">The number of copies per task, if there are enough other instances.</param>
-    /// <param name="tags">Those of each instance, as <see cref="SubscriptionInfo.Tags"/>; null for none.</param>
+    /// <param name="tags">The <see cref="SubscriptionInfo.Tags"/> of each instance; null if there are none.</param>
     /// <returns>The tasks that each instance is to copy.</returns>
     public static Dictionary<string, List<TaskId>> Of(
         IReadOnlyDictionary<string, (IReadOnlySet<TaskId> Runs, IReadOnlySet<TaskId> Copies)> instances, int copies,
@@ -55,9 +55,10 @@ internal static class StandbyPlan
             var coveredTags = plan.Keys.Except(candidates).SelectMany(GetTags).ToHashSet();
             for (var remaining = Math.Min(copiesPerTask, candidates.Count); remaining > 0; remaining--)
             {
-                // Prefer tags, such as a zone, that do not have the state yet, so that one outage does not take all of
-                // it. Then prefer an instance that already has a copy and need not restore it, and then the fewest
-                // copies.
+                // Choose by these criteria, in order:
+                // 1. The most tags (such as zones) that lack the task's state, so that one outage cannot lose all copies.
+                // 2. An existing copy, which saves a restore, unless the instance already has its fair share.
+                // 3. The fewest planned copies.
                 var chosen = candidates
                     .OrderByDescending(instance => GetTags(instance).Count(tag => !coveredTags.Contains(tag)))
                     .ThenByDescending(

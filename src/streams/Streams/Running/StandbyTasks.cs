@@ -28,21 +28,21 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     /// </summary>
     private bool _hasFewTasks;
 
-    /// <summary>
-    /// The tasks that have a copy here. The next field lists those that have caught up. Replaced, never changed.
-    /// </summary>
+    /// <summary>The tasks that have a standby copy on this instance. Copy-on-write.</summary>
     private volatile IReadOnlyCollection<TaskId> _tasks = [];
+
+    /// <summary>The tasks whose copies are within the acceptable lag. Copy-on-write.</summary>
     private volatile IReadOnlyCollection<TaskId> _caughtUpTasks = [];
 
     /// <summary>The value of <see cref="_caughtUpTasks"/> that was last sent to the group.</summary>
     private volatile IReadOnlyCollection<TaskId> _reportedTasks = [];
 
-    /// <summary>The progress of the copies whose lag is known. Replaced, never changed.</summary>
+    /// <summary>A snapshot of the progress of the copies whose lag is known.</summary>
     public IReadOnlyCollection<RestoreProgress> Progress { get; private set; } = [];
 
     /// <summary>
-    /// The copies of the last plan, including any that have become active tasks since. Their stores can be read while
-    /// they are written. Replaced, never changed.
+    /// A snapshot of the copies in the last plan, including any that have since become active tasks. Their stores can
+    /// be read while they are written.
     /// </summary>
     public IReadOnlyCollection<StreamTask> Planned { get; private set; } = [];
 
@@ -58,13 +58,13 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         };
     }
 
-    /// <summary>Whether a copy lacks no more than <see cref="StreamsOptions.AcceptableLag"/>.</summary>
+    /// <summary>Whether the lag of a task's copy is at most <see cref="StreamsOptions.AcceptableLag"/>.</summary>
     public bool IsReady(TaskId task) => _caughtUpTasks.Contains(task);
 
     /// <summary>Call it after a rebalance, so that the copies are planned again.</summary>
     public void RequestReplan() => _mustPlan = true;
 
-    /// <summary>Copies until it is cancelled.</summary>
+    /// <summary>Keeps the standby copies up to date until it is cancelled.</summary>
     /// <exception cref="ClientException">
     /// The cluster does not respond. Copies stay as they are, and continue with the next call.
     /// </exception>
@@ -76,7 +76,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         }
 
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-            null, setup.ReadingStores, values: HeadroomBytes.Instance);
+            group: null, setup.ReadingStores, values: HeadroomBytes.Instance);
         while (true)
         {
             if (_mustPlan)
@@ -192,7 +192,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             {
                 progress.Add(
                     new RestoreProgress(
-                        store.Name, partition.Partition, 0, position.Value, position.Value + lag.Value));
+                        store.Name, partition.Partition, Start: 0, position.Value, End: position.Value + lag.Value));
             }
         }
 

@@ -24,7 +24,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
     /// <summary>The restores in progress.</summary>
     public IReadOnlyCollection<RestoreProgress> Running => [.. _progressByChangelog.Values];
 
-    /// <summary>Completes when the stores hold what they held when the task ended elsewhere.</summary>
+    /// <summary>Restores a task's stores to the state that the task's previous owner left in the changelogs.</summary>
     /// <exception cref="ClientException">The topics cannot be read.</exception>
     public async Task RestoreAsync(ThreadTask task, CancellationToken cancellation)
     {
@@ -38,7 +38,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         try
         {
             await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-                null, setup.ReadingStores, values: HeadroomBytes.Instance);
+                group: null, setup.ReadingStores, values: HeadroomBytes.Instance);
             // Restore up to the high watermark, not the last stable offset, because the markers of a committed
             // transaction may not have arrived yet.
             await using var uncommittedReader = setup.Client.CreateConsumer<byte[], byte[]>();

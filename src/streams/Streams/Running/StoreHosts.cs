@@ -22,7 +22,7 @@ public static class StoreHosts
     /// Asks the cluster which instance has the entry of a key now, so that a query can be sent there.
     /// </summary>
     /// <param name="store">The name of a table's store.</param>
-    /// <param name="keys">The format of the keys; null for the format that the table has.</param>
+    /// <param name="keys">The key serde; null to use the table's key serde.</param>
     /// <returns>Null while no instance has it.</returns>
     /// <exception cref="StreamsException">There is no such store.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
@@ -39,7 +39,7 @@ public static class StoreHosts
     /// (<c>queryMetadataForKey</c>).
     /// </summary>
     /// <param name="store">The name of a table's store.</param>
-    /// <param name="keys">The format of the keys; null for the format that the table has.</param>
+    /// <param name="keys">The key serde; null to use the table's key serde.</param>
     /// <exception cref="StreamsException">There is no such store.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static Task<KeyHosts> FindHostsAsync<TKey>(
@@ -50,7 +50,7 @@ public static class StoreHosts
         CancellationToken cancellation = default) =>
         application.LocateAsync(store, key, keys, withCopies: true, cancellation);
 
-    /// <param name="withCopies">Whether to find the copies too, which takes planning those of all tasks.</param>
+    /// <param name="withCopies">Whether to find standby copies too. This computes the plan for all tasks.</param>
     internal static async Task<KeyHosts> LocateAsync<TKey>(
         this StreamsApplication application,
         string store,
@@ -69,14 +69,14 @@ public static class StoreHosts
         var topics = setup.GetSourceTopics(subtopology, assignedTopics).ToList();
         if (topics.Count == 0)
         {
-            return new KeyHosts(null, null, []);
+            return new KeyHosts(Partition: null, Active: null, Copies: []);
         }
 
         var described = await setup.Client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
         var partitionCount = described.Values.Values.Max(topic => topic.Partitions.Count);
         keys ??= setup.Topology.Stores[store].Keys as ISerde<TKey> ?? SerdeSource.Default.For<TKey>();
         using var bytes = new SerdeBytes<TKey>(keys, topics[0], isKey: true).Write(key);
-        var partition = Partitioners.Murmur2Random(topics[0], bytes.Span, true, partitionCount);
+        var partition = Partitioners.Murmur2Random(topics[0], bytes.Span, hasKey: true, partitionCount);
 
         var owner = group.Members.FirstOrDefault(member =>
             member.Partitions.Any(assigned => assigned.Partition == partition && topics.Contains(assigned.Topic)));

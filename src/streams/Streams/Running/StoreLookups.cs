@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>What an instance can say about a key.</summary>
+/// <summary>The outcome of looking up a key on one instance.</summary>
 public enum StoreResultKind
 {
     /// <summary>This instance has the entry.</summary>
@@ -33,12 +33,13 @@ public sealed record StoreResult<T>(
     StoreResultKind Kind, T? Value = default, string? Address = null, string? Reason = null);
 
 /// <summary>
-/// Queries for one key that any instance can serve at any time: with the entry, or with where or when to ask again.
+/// Key lookups that any instance can serve at any time. The result contains the entry, names the instance that has the
+/// key, or tells the caller to retry later.
 /// </summary>
 /// <remarks>
-/// An entry of this instance is found without a request. Otherwise the cluster is asked which instance has the key, for
-/// at most 5 s. That is right only if the store's keys are those of its input records, and these were partitioned as
-/// Milena's and Java's clients do by default (murmur2).
+/// A local entry is found without a request. Otherwise the lookup spends at most 5 s asking the cluster which instance
+/// has the key. The answer is correct only if the store has the same keys as its input records, and the input was
+/// partitioned by murmur2, the default of the Milena and Java clients.
 /// </remarks>
 public static class StoreLookups
 {
@@ -136,7 +137,7 @@ public static class StoreLookups
                 return new(StoreResultKind.Elsewhere, Address: host.Address);
             }
 
-            // A closed store looks empty. A task that is still here was open during the search, so its miss is real.
+            // A closed store appears empty. The key is really absent only if its task stayed open during the search.
             var stillOpen = searched.Intersect(application.GetTasksWithStore(name));
             if (stillOpen.Any(task => task.Id.Partition == partition))
             {

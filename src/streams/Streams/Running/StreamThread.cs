@@ -42,7 +42,8 @@ internal sealed class StreamThread(
     private Task<IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>>>? _pendingRead;
 
     /// <summary>
-    /// Wakes the thread when a restore has ended or a service has responded. Replaced before the tasks are asked.
+    /// Wakes the thread when a restore has ended or a service has responded. It is reset before the tasks run, so that
+    /// no signal is lost.
     /// </summary>
     private volatile TaskCompletionSource _wakeSignal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -160,7 +161,7 @@ internal sealed class StreamThread(
     public Task RetireAsync() => _member.LeaveAsync(isForGood: true);
 
     /// <summary>Completes when the thread has finished the record that it is processing.</summary>
-    /// <param name="look">Called before the thread goes on; null for nothing.</param>
+    /// <param name="look">An optional action that runs while the thread is held between two records.</param>
     public async Task WhenBetweenRecordsAsync(Action? look, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
@@ -203,8 +204,8 @@ internal sealed class StreamThread(
     }
 
     /// <summary>
-    /// Reports local state as copies, so that it attracts its tasks. With standby copies, only those are reported,
-    /// because other instances plan by them.
+    /// Reports the state on the local disk as copies, so that the assignor prefers this instance for those tasks. If
+    /// standby replicas are enabled, only real standby copies are reported, because the standby plan depends on them.
     /// </summary>
     private SubscriptionInfo CreateSubscriptionInfo()
     {

@@ -20,8 +20,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// For the state and the number of threads. It is separate, so that processing does not wake those who wait for
-    /// these.
+    /// Signals changes of the state and of the thread count. It is separate from the general change signal, so that
+    /// processing records does not wake its waiters.
     /// </summary>
     private readonly ChangeSignal _stateChanged = new();
     private readonly Task _running;
@@ -50,8 +50,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     internal ApplicationSetup Setup => _setup;
 
     /// <summary>
-    /// Ends every wait in <see cref="DisposeAsync"/>, which a host's services call once more after the host has
-    /// stopped.
+    /// When cancelled, <see cref="DisposeAsync"/> stops waiting for the application to end. This applies to every call,
+    /// because a host's service provider disposes the application again after the host has stopped.
     /// </summary>
     internal CancellationToken GivenUp { get; init; }
 
@@ -85,7 +85,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     public Exception? Failure { get; private set; }
 
     /// <summary>
-    /// Completes when the application has ended, and throws <see cref="Failure"/> if it did so by itself.
+    /// Completes when the application has ended. Throws <see cref="Failure"/> if an error ended it.
     /// </summary>
     public Task Completion => _running;
 
@@ -98,12 +98,12 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     public IReadOnlyCollection<RestoreProgress> Restoring => _restorer.Running;
 
     /// <summary>
-    /// The state of other instances' tasks that this one copies, and how far the copies are. See
+    /// The progress of this instance's standby copies of other instances' tasks. See
     /// <see cref="StreamsOptions.StandbyReplicas"/>.
     /// </summary>
     public IReadOnlyCollection<RestoreProgress> Copies => _standbys?.Progress ?? [];
 
-    /// <summary>What this instance does now.</summary>
+    /// <summary>The current state of this instance.</summary>
     public StreamsState State
     {
         get
@@ -132,7 +132,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     }
 
     /// <summary>Waits until the application processes records.</summary>
-    /// <exception cref="StreamsException">It has ended before.</exception>
+    /// <exception cref="StreamsException">The application ended before it was running.</exception>
     public Task WhenRunningAsync(CancellationToken cancellation = default) =>
         WaitUntilAsync(() => State == StreamsState.Running, cancellation);
 
@@ -141,8 +141,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     /// threads.
     /// </summary>
     /// <remarks>
-    /// A task that is on its way to a new thread is not among this instance's, so the tables of
-    /// <see cref="StoreQueries"/> lack its keys meanwhile. The queries of <see cref="StoreLookups"/> say
+    /// While a task moves to another thread, it does not count as a task of this instance. During that time, the tables
+    /// of <see cref="StoreQueries"/> lack the task's keys, and <see cref="StoreLookups"/> returns
     /// <see cref="StoreResultKind.NotReady"/> for them.
     /// </remarks>
     /// <param name="count">The number of threads from now on. It replaces <see cref="StreamsOptions.Threads"/>.</param>
@@ -163,8 +163,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     /// </summary>
     /// <remarks>
     /// The instance keeps its tasks, commits what it has processed, restores state, updates global tables and serves
-    /// queries. Calls of services that are under way still finish. A step of the topology must not wait for the result,
-    /// because the result waits for the step.
+    /// queries. Running service calls still finish. A step of the topology must not wait for the returned task: that
+    /// would deadlock, because the task waits for the step.
     /// </remarks>
     /// <param name="cancellation">Cancels only the wait.</param>
     /// <returns>Completes when each thread has finished its current record.</returns>
@@ -301,7 +301,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether this instance has a standby copy of a task, and it lacks no more than the acceptable lag.
+    /// Whether this instance has a standby copy of a task that is within the acceptable lag.
     /// </summary>
     internal bool HasCopy(TaskId task) => _standbys?.IsReady(task) == true;
 
@@ -395,11 +395,11 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             RunThreadsAsync(
                 number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, NotifyStateChanged)),
             RunWithRetriesAsync(() => standbys.RunAsync(stopping), IsUnreachable, NotCopying),
-            RunWithRetriesAsync(() => writerMonitor.RunAsync(stopping), _ => true, NotWatching),
-            RunWithRetriesAsync(() => upstreamMonitor.RunAsync(stopping), _ => true, NotWatching),
+            RunWithRetriesAsync(() => writerMonitor.RunAsync(stopping), canRetry: _ => true, NotWatching),
+            RunWithRetriesAsync(() => upstreamMonitor.RunAsync(stopping), canRetry: _ => true, NotWatching),
             RunWithRetriesAsync(
                 () => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping),
-                _ => true,
+                canRetry: _ => true,
                 NotCleaned),
             globalTablesLoop,
         ]);
@@ -419,8 +419,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                 var wanted = _wantedThreads;
                 if (runs.Count < wanted)
                 {
-                    // Publish the threads together and before they run, so that no query takes a part of the state for
-                    // all of it.
+                    // Publish all new threads before any of them runs. Otherwise a query could see only some threads,
+                    // and mistake their stores for the complete state.
                     _threads = [.. _threads, .. Enumerable.Range(runs.Count, wanted - runs.Count).Select(create)];
                     while (runs.Count < wanted)
                     {
@@ -581,7 +581,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 /// <summary>Starts topologies.</summary>
 public static class StreamsStarting
 {
-    /// <summary>Runs what was described, until the result is disposed.</summary>
+    /// <summary>Builds the topology and runs it until the returned application is disposed.</summary>
     /// <param name="client">The client for the cluster. Dispose it after the application.</param>
     /// <param name="applicationId">The name of the consumer group, and the prefix of the internal topics.</param>
     /// <exception cref="ArgumentException">The options are out of range, or contradict each other.</exception>

@@ -6,8 +6,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// How an application runs. Names in parentheses are those of Kafka Streams, whose defaults these are unless the text
-/// says otherwise.
+/// The options of a streams application. Names in parentheses are the equivalent settings of Kafka Streams. The defaults
+/// are the same as in Kafka Streams, unless stated otherwise.
 /// </summary>
 public sealed record StreamsOptions
 {
@@ -16,14 +16,13 @@ public sealed record StreamsOptions
     /// transaction (<c>processing.guarantee</c> set to <c>exactly_once_v2</c>).
     /// </summary>
     /// <remarks>
-    /// Readers see the results once they are committed, if they read committed records alone
-    /// (<see cref="ConsumerOptions.ReadCommitted"/>). It needs Milena, or Apache Kafka from 4.0 on, and the right to
-    /// use transactional ids that begin with the application's.
+    /// Consumers with <see cref="ConsumerOptions.ReadCommitted"/> see the results once they are committed. Requires
+    /// Milena or Apache Kafka 4.0 or later, and permission to use transactional ids that start with the application id.
     /// </remarks>
     public bool ExactlyOnce { get; init; }
 
     /// <summary>
-    /// Threads that share the tasks of this instance at its start, at least 1 (<c>num.stream.threads</c>).
+    /// The initial number of processing threads of this instance, at least 1 (<c>num.stream.threads</c>).
     /// </summary>
     public int Threads { get; init; } = 1;
 
@@ -37,7 +36,7 @@ public sealed record StreamsOptions
         init => GivenCommitInterval = value;
     }
 
-    /// <summary>Null while <see cref="CommitInterval"/> follows <see cref="ExactlyOnce"/>.</summary>
+    /// <summary>The explicitly set commit interval; null for the default, which depends on ExactlyOnce.</summary>
     internal TimeSpan? GivenCommitInterval { get; init; }
 
     private TimeSpan DefaultCommitInterval => ExactlyOnce ? TimeSpan.FromMilliseconds(100) : TimeSpan.FromSeconds(30);
@@ -49,8 +48,8 @@ public sealed record StreamsOptions
     public TimeSpan PurgeInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long a task waits for the records of one partition while others have some, so that it can take them in the
-    /// order of their times (<c>max.task.idle.ms</c>).
+    /// How long a task waits for records on an empty partition while its other partitions have records, so that it can
+    /// process them in timestamp order (<c>max.task.idle.ms</c>).
     /// </summary>
     /// <remarks>
     /// With zero it waits only for records that are in the topic already. A negative time never waits.
@@ -58,11 +57,11 @@ public sealed record StreamsOptions
     public TimeSpan MaxTaskIdle { get; init; }
 
     /// <summary>
-    /// Records of one partition that may wait for their task (<c>buffered.records.per.partition</c>).
+    /// The number of buffered records at which a task pauses a partition (<c>buffered.records.per.partition</c>).
     /// </summary>
     public int MaxWaitingRecords { get; init; } = 1000;
 
-    /// <summary>Where topics begin for which the group has committed nothing (<c>auto.offset.reset</c>).</summary>
+    /// <summary>Where to start reading partitions that have no committed offset (<c>auto.offset.reset</c>).</summary>
     public OffsetReset OffsetReset { get; init; } = OffsetReset.Earliest;
 
     /// <summary>
@@ -91,7 +90,7 @@ public sealed record StreamsOptions
     public bool TellsAtOnce { get => EmitsEagerly; init => EmitsEagerly = value; }
 
     /// <summary>
-    /// Takes state that outgrows <see cref="StateMemoryBytes"/>; without one, all state stays in memory.
+    /// Stores the state that exceeds <see cref="StateMemoryBytes"/>. If null, all state stays in memory.
     /// </summary>
     public IStateDisk? Disk { get; init; }
 
@@ -105,7 +104,7 @@ public sealed record StreamsOptions
     /// </remarks>
     public string? StateDirectory { get; init; }
 
-    /// <summary>Memory for the state of this instance, where there is a <see cref="Disk"/>.</summary>
+    /// <summary>The memory limit for this instance's state. Applies only if a <see cref="Disk"/> is set.</summary>
     public long StateMemoryBytes { get; init; } = 256 << 20;
 
     /// <summary>
@@ -156,8 +155,7 @@ public sealed record StreamsOptions
     /// rebalances are not failures.
     /// </summary>
     /// <remarks>
-    /// By default the application stops, unless the memory was short or a step did not reach the cluster: then the
-    /// thread tries again.
+    /// By default the application stops. If memory ran out or the cluster was unreachable, the thread restarts instead.
     /// </remarks>
     public Func<Exception, FailureResponse> OnFailure { get; init; } = error =>
         ErrorClassifier.IsTransient(error) ? FailureResponse.Restart : FailureResponse.Stop;
@@ -193,19 +191,20 @@ public sealed record StreamsOptions
     internal Func<CancellationToken, Task<IReadOnlyDictionary<Model.TopicPartition, long>>>? FirstOffsets { get; init; }
 
     /// <summary>
-    /// By topic, the stores that keep its rows under its keys, and must not miss a deletion; null for none. Needs
-    /// exactly-once.
+    /// Maps each table topic to the stores that hold its rows under the same keys. These stores are protected by
+    /// <see cref="MissedTombstones"/>. Null for none. Requires exactly-once.
     /// </summary>
     internal ILookup<string, string>? Tables { get; init; }
 
     /// <summary>The other applications that windows and joins wait for; null for none.</summary>
     internal Upstream? Upstream { get; init; }
 
-    /// <summary>Gets the reason and the source of each dropped record, on the thread of its task.</summary>
+    /// <summary>Called on the task's thread with the reason and the source of each dropped record.</summary>
     internal Action<string, (Model.TopicPartition Partition, long Offset)?>? OnDropped { get; init; }
 
     /// <summary>
-    /// Gets the topic and the number of records of each read. An application calls it only with <see cref="Traffic"/>.
+    /// Called with the topic and the record count of each read. An application calls it only if <see cref="Traffic"/>
+    /// is set.
     /// </summary>
     internal Action<string, int>? OnRead { get; init; }
 
@@ -213,12 +212,13 @@ public sealed record StreamsOptions
     internal TopicTraffic? Traffic { get; init; }
 
     /// <summary>
-    /// Where earlier runs of the application have failed, for an owner that starts it again; null for a first run.
+    /// The offsets at which earlier runs failed. Set by code that restarts the application; null for a first run.
     /// </summary>
     internal Retries? Retries { get; init; }
 
     /// <summary>
-    /// Gets the bytes by which state in memory is about to grow, or has shrunk. It throws to refuse growth.
+    /// Called with the number of bytes by which the in-memory state is about to grow, or has shrunk. It throws to
+    /// refuse growth.
     /// </summary>
     internal Action<long>? ReserveMemory { get; init; }
 
@@ -226,8 +226,8 @@ public sealed record StreamsOptions
     /// Whether a thread that fails at a record commits the work before it, as <see cref="Streams.Retries"/> describes.
     /// </summary>
     /// <remarks>
-    /// Only for topologies whose changes all wait in the changelogs' buffers: with a cache, and without held updates,
-    /// calls of services, versioned stores and suppression. Their serdes must not use headers.
+    /// Requires that all state changes are buffered in the changelogs. The cache must be enabled, and the topology must
+    /// not use held updates, service calls, versioned stores, suppression, or serdes that use headers.
     /// </remarks>
     internal bool CommitsAtFailure { get; init; }
 
@@ -285,7 +285,7 @@ public enum FailureResponse
     Restart,
 }
 
-/// <summary>What an application does now.</summary>
+/// <summary>The lifecycle state of an application instance.</summary>
 public enum StreamsState
 {
     /// <summary>It looks for its topics, or joins its group.</summary>

@@ -25,8 +25,8 @@ internal sealed record SubscriptionInfo(
     /// line 3  the tasks with copies, as "0_1 0_2"
     /// line 4  the tasks whose copies are ready, followed by the tags
     /// </code>
-    /// The tags have no line of their own, because earlier versions require four lines. They skip words that name no
-    /// task.
+    /// The tags share line 4, because older versions require exactly four lines. Those versions ignore words that are
+    /// not task ids.
     /// </remarks>
     public byte[] Write()
     {

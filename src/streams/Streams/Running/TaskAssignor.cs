@@ -84,8 +84,8 @@ internal sealed class TaskAssignor(
     }
 
     /// <summary>
-    /// Lets a stateful task move only to an instance that has its state, because it would stall during a restore. Its
-    /// owner gives up another task instead, or keeps it for now.
+    /// Lets a stateful task move only to an instance that has its state, because the task would stall during a restore.
+    /// If there is no such instance, the current owner gives up another task instead, or keeps the task for now.
     /// </summary>
     /// <param name="assignment">
     /// The tasks of each member. A task that is to move is in no list, because its owner must revoke it first.

@@ -84,8 +84,7 @@ internal sealed partial class TaskExecutor(
     }
 
     /// <summary>
-    /// Copies the records that still wait, because the next read overwrites their bytes, and pauses partitions where
-    /// many wait.
+    /// Copies the queued records, because the next read overwrites their bytes. Pauses partitions whose queue is full.
     /// </summary>
     public void PrepareRead()
     {
@@ -236,14 +235,14 @@ internal sealed partial class TaskExecutor(
     /// Commits the work before the record that has failed, so that the next attempt does not write its results again.
     /// </summary>
     /// <remarks>
-    /// If the cluster has rejected a result, the tasks of other topics still commit. Otherwise they would fill their
-    /// repartition topics again, and the aggregates behind those would count each record twice.
+    /// If the cluster has rejected a result, the tasks that write to other topics still commit. Otherwise they would
+    /// write to their repartition topics again, and the downstream aggregates would count each record twice.
     /// </remarks>
     private async Task CommitAtFailureAsync()
     {
         await clients.Producer.WriteAllAsync(CancellationToken.None);
 
-        // The times of a task that holds results may count windows as emitted that were not sent.
+        // Exclude tasks with buffered output: their committed times could mark windows as emitted that were never sent.
         var intact = tasks.All.Where(running => running.Made.Output is { IsHolding: false, MayHaveLostRecords: false })
             .ToList();
         intact.ForEach(running => running.Task.Undo());
@@ -273,7 +272,7 @@ internal sealed partial class TaskExecutor(
             await _commits.CommitAsync(tasks.All);
             if (running.AwaitsCalls)
             {
-                // The commit is put off, and has to come before this record.
+                // The commit was postponed for service calls. It must complete before this record is processed.
                 return false;
             }
         }
@@ -288,7 +287,7 @@ internal sealed partial class TaskExecutor(
         return hasProcessed;
     }
 
-    /// <summary>Runs work that may fail again after some of its results, and sends them only if it does not.</summary>
+    /// <summary>Runs work that may fail again midway. Buffers its results, and sends them only on success.</summary>
     private bool RunWithBufferedOutput(RunningTask running, Func<bool> work)
     {
         if (!setup.Options.CommitsAtFailure)
@@ -304,7 +303,7 @@ internal sealed partial class TaskExecutor(
         }
         catch (ClientException e)
         {
-            // As when the record's own step sends a result that is too large.
+            // Handle the error as if the step had sent the result directly, for example one that is too large.
             running.Task.Context.SkipOrThrow(e);
         }
 

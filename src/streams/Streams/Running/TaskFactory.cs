@@ -45,7 +45,7 @@ internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
             store => store.Value);
 }
 
-/// <summary>Gives what a task writes to the thread that runs it.</summary>
+/// <summary>Forwards a task's output to the producer of the thread that runs the task.</summary>
 internal sealed class ThreadOutput : IOutput
 {
     private readonly HashSet<string> _topics = [];
@@ -57,7 +57,10 @@ internal sealed class ThreadOutput : IOutput
     /// <summary>Whether results wait for <see cref="Release"/>. After a failure, they are never sent.</summary>
     public bool IsHolding { get; private set; }
 
-    /// <summary>Whether a record for one of the task's topics has failed. It may be that of another task.</summary>
+    /// <summary>
+    /// Whether a send to one of the task's topics has failed. The producer is shared, so the failed record may belong
+    /// to another task.
+    /// </summary>
     public bool MayHaveLostRecords => _topics.Any(Producer.HasFailedToPost);
 
     public Producer Producer => _producer ?? throw CreateNoThreadError();
@@ -71,7 +74,7 @@ internal sealed class ThreadOutput : IOutput
         _producer = producer;
     }
 
-    /// <summary>Keeps the results from now on as bytes, and does not send them.</summary>
+    /// <summary>Starts buffering serialized results instead of sending them, until <see cref="Release"/>.</summary>
     public void Hold()
     {
         _heldResults ??= new SingleInstanceOutput();
@@ -117,7 +120,7 @@ internal sealed class ThreadOutput : IOutput
 
     private void TrackTopic(string topic)
     {
-        // Most records go where the last one went, and need no look-up.
+        // Most records go to the same topic as the previous record, so skip the set lookup for them.
         if (!ReferenceEquals(topic, _lastTopic))
         {
             _topics.Add(topic);

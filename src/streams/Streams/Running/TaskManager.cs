@@ -25,7 +25,7 @@ internal sealed partial class TaskManager(
 
     public Dictionary<TaskId, RunningTask>.ValueCollection All => _tasks.Values;
 
-    /// <summary>The current tasks, for readers that do not hold the mutex. Replaced, never changed.</summary>
+    /// <summary>An immutable snapshot of the current tasks, for readers that do not hold the mutex.</summary>
     public IReadOnlyList<RunningTask> Published { get; private set; } = [];
 
     /// <summary>

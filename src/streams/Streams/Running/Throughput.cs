@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>A count that one thread at a time raises, and that any thread may read with its rate.</summary>
+/// <summary>A counter with a rate. One thread at a time may increment it, and any thread may read it.</summary>
 internal sealed class Throughput(TimeProvider time)
 {
     /// <summary>The rate covers one to two such windows, provided that it is read at least once per window.</summary>

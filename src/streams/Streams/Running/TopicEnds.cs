@@ -3,13 +3,13 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Finds the offsets that a reader must reach before it has all that its writers have committed.</summary>
+/// <summary>Finds the offsets up to which topics must be read to get every record that writers have committed.</summary>
 internal static class TopicEnds
 {
     /// <param name="isAwaited">
-    /// Whether a watermark waits for a topic's writers. Its end is then the high watermark, because a transaction's
-    /// markers may arrive after its offsets. Other topics end at the last stable offset, so that foreign open
-    /// transactions hold nothing back.
+    /// Whether a watermark waits for a topic's writers. Such a topic ends at its high watermark, because a transaction's
+    /// markers may arrive after its offsets are committed. Other topics end at the last stable offset, so that open
+    /// transactions of unrelated producers cause no delay.
     /// </param>
     /// <returns>The end offsets of the topics that exist.</returns>
     public static async Task<Dictionary<TopicPartition, long>> FindAsync(

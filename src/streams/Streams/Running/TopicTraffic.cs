@@ -4,7 +4,8 @@ using Milena.Client;
 namespace Milena.Streams;
 
 /// <summary>
-/// What the threads of an application have read from each topic, and written to one. It may outlive the application.
+/// Counts the records that an application reads from each topic and writes to one sink topic. It may outlive the
+/// application.
 /// </summary>
 /// <param name="sink">The topic whose written records are counted.</param>
 internal sealed class TopicTraffic(string sink, TimeProvider time)
@@ -15,7 +16,7 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
 
     public Throughput Written { get; } = new(time);
 
-    /// <summary>By topic.</summary>
+    /// <summary>The counters of each input topic.</summary>
     public IReadOnlyDictionary<string, Input> Inputs => _inputs;
 
     public Input GetOrAddInput(string topic) =>
@@ -51,7 +52,7 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
         }
     }
 
-    /// <param name="Bytes">Of keys and values.</param>
-    /// <param name="Failed">The records that could not be read. The owner counts them.</param>
+    /// <param name="Bytes">The total size of the keys and values.</param>
+    /// <param name="Failed">The unreadable records. The code that owns this object increments this counter.</param>
     public sealed record Input(Throughput Records, Throughput Bytes, Throughput Failed);
 }

@@ -73,8 +73,8 @@ internal sealed class TransactionalCommits(
     protected override async Task CommitNowAsync(
         IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending)
     {
-        // Records after one with a running call are already processed, and committing its offset with their output
-        // would process them twice.
+        // Finish all service calls first. A running call holds the offset back, although later records are already
+        // processed. Committing that offset together with their output would let them be processed twice.
         var openTasks = all.Where(running => running.IsAnnounced).ToList();
         if (!await TryFinishCallsAsync(openTasks, _options.Producer.TransactionTimeout))
         {
@@ -121,7 +121,7 @@ internal sealed class TransactionalCommits(
         OnCommitted(all, positions);
     }
 
-    /// <summary>The order does not matter here, because nothing is visible before the commit.</summary>
+    /// <summary>Writes updates and stores. Their order is irrelevant, as nothing is visible before the commit.</summary>
     protected override async Task WriteAsync(List<RunningTask> tasks)
     {
         tasks.ForEach(running => running.Task.EmitHeldUpdates());

@@ -8,7 +8,7 @@ namespace Milena.Streams;
 /// Offsets alone do not show that, because the last offsets may be transaction markers, or aborted, compacted or
 /// deleted records.
 /// </remarks>
-/// <param name="consumer">Reads as the tasks do, and is used for nothing else.</param>
+/// <param name="consumer">A dedicated consumer with the same isolation level as the tasks.</param>
 internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
 {
     private const int MaxPolls = 100;
@@ -83,6 +83,7 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
         consumer.Unassign(remaining);
     }
 
+    /// <summary>A range of offsets, from inclusive to exclusive, that is known to contain no records.</summary>
     /// <param name="HasRecord">Whether there is a record at <paramref name="NoneUntil"/>.</param>
     private sealed record Known(long From, long NoneUntil, bool HasRecord);
 }

@@ -3,7 +3,8 @@ namespace Milena.Streams;
 /// <summary>A topic, and the inputs from which applications fill it.</summary>
 /// <param name="Name">Its name in the cluster.</param>
 /// <param name="IsWritten">
-/// Whether applications have ever written to it. A partition's highest time then does not bound later ones.
+/// Whether a streams application has ever written to the topic. If so, the highest timestamp in a partition is not a
+/// lower bound for the timestamps of later records.
 /// </param>
 internal sealed record UpstreamTopic(string Name, bool IsWritten, IReadOnlyList<UpstreamInput> Inputs);
 
@@ -15,12 +16,13 @@ internal sealed record UpstreamTopic(string Name, bool IsWritten, IReadOnlyList<
 internal sealed record UpstreamInput(string ApplicationId, string LocalName, bool KeepsTimes, UpstreamTopic Topic);
 
 /// <summary>
-/// The topics and applications that records pass before they reach an application, at one moment. No I/O.
+/// A snapshot of the topics and applications that records pass through before they reach this application. Does no I/O.
 /// </summary>
 internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
 {
     /// <summary>
-    /// Null while a topic's inputs are being found. An input that leads back to it closes a loop, and is left out.
+    /// The visited topics. A value is null while the topic's inputs are being resolved, so an input that leads back to
+    /// the topic is recognized as a cycle and left out.
     /// </summary>
     private readonly Dictionary<(string Topic, bool KeepsTimes), UpstreamTopic?> _topics = [];
 

@@ -3,11 +3,11 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>Reports to this instance's watermarks how far the other applications are that write their topics.</summary>
+/// <summary>Tracks the progress of upstream applications, and reports it to this instance's watermarks.</summary>
 /// <remarks>
-/// The records have no header, so all is learned from the offsets that these applications commit anyway. As in
-/// <see cref="WriterMonitor"/>, offsets are fetched before end offsets, and no requests are sent while no watermark
-/// holds anything back.
+/// Records of other applications have no <see cref="Origin"/> header, so progress is derived from the offsets that those
+/// applications commit. As in <see cref="WriterMonitor"/>, committed offsets are fetched before end offsets, and
+/// requests are sent only while a watermark is behind its task.
 /// </remarks>
 /// <param name="watermarks">
 /// The watermarks that the running tasks have for the topics of <see cref="StreamsOptions.Upstream"/>.
@@ -23,7 +23,7 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
             return;
         }
 
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.Reading);
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(group: null, setup.Reading);
         await using var lookahead = new Lookahead(setup.Client, setup.Reading);
         var probesByGroup = new Dictionary<string, UnreadRecords>();
         var times = new UpstreamTimes();

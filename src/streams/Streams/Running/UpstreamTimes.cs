@@ -3,25 +3,29 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>How far an application has committed one partition.</summary>
-/// <param name="Offset">The partition's end if no record follows the committed offset.</param>
+/// <param name="Offset">The committed offset, or the end offset if no record follows the committed one.</param>
 /// <param name="Metadata">As <see cref="TaskTimes"/> writes it; empty if nothing is committed.</param>
 internal readonly record struct UpstreamPosition(
     TopicPartition Partition, long Offset, long EndOffset, string Metadata);
 
-/// <summary>Works out a time below which other applications write no more records to a topic. No I/O.</summary>
+/// <summary>Computes a lower bound for the timestamps that other applications will still write to a topic.</summary>
 /// <remarks>
-/// A watermark propagates along a chain of applications together with end offsets. A topic's time is a lower bound for
-/// the records after its current end offset. Once a reader has committed that offset, the bound applies to its output
-/// too. The chain starts with the waiting application's own time, as for an idle writer. That needs no times from the
-/// writers, but waits for their whole backlog. So the committed time of a partition that only producers write counts
-/// too.
+/// <para>
+/// The bound propagates along a chain of applications. A topic's bound holds for the records after its current end
+/// offset. Once an application has committed that offset, the bound also holds for the application's output topics.
+/// </para>
+/// <para>
+/// The first topics of a chain use the waiting application's own time as their bound, as for an idle writer. This needs
+/// no timestamps from upstream, but takes effect only after the whole upstream backlog is processed. To advance sooner,
+/// the committed partition time is used too, for partitions that only plain producers write. This class does no I/O.
+/// </para>
 /// </remarks>
 internal sealed class UpstreamTimes
 {
     /// <summary>The watermark that each application would have for each of its partitions.</summary>
     private Dictionary<(string ApplicationId, TopicPartition Partition, bool KeepsTimes), Watermark> _watermarks = [];
 
-    /// <param name="topics">Each after the topics of its inputs.</param>
+    /// <param name="topics">The topics in dependency order: each comes after the topics that feed it.</param>
     /// <param name="positionsOf">The offsets, which must have been fetched before the end offsets.</param>
     /// <param name="idleMs">A time that the waiting application had reached before the offsets were fetched.</param>
     /// <returns>The time of each topic, for the records after its end offsets.</returns>
@@ -45,7 +49,8 @@ internal sealed class UpstreamTimes
             var key = (input.ApplicationId, position.Partition, input.KeepsTimes);
             if (!previousWatermarks.TryGetValue(key, out var watermark))
             {
-                watermark = new Watermark(new TimedTopic(0, input.LocalName, null, []), position.Partition);
+                var timedTopic = new TimedTopic(Number: 0, input.LocalName, Sink: null, Feeds: []);
+                watermark = new Watermark(timedTopic, position.Partition);
             }
 
             _watermarks[key] = watermark;
@@ -58,7 +63,7 @@ internal sealed class UpstreamTimes
 
             if (!input.Topic.IsWritten)
             {
-                return Math.Max(watermark.NextMs, TaskTimes.ReadReachedTimes(position.Metadata, null).ReachedMs);
+                return Math.Max(watermark.NextMs, TaskTimes.ReadReachedTimes(position.Metadata, topic: null).ReachedMs);
             }
 
             // A task whose own watermark is behind may still hold back results of the records that it has committed.

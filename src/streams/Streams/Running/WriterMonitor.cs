@@ -4,7 +4,8 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// Reports to this instance's watermarks how far the writers of their topics are, and which writers are idle.
+/// Tracks the writers of this application's timed topics (its upstream tasks), and reports to this instance's
+/// watermarks which time each writer has reached, or that it is idle.
 /// </summary>
 /// <remarks>
 /// A task commits an offset, with its times, only after all output of the earlier records is written. So the order
@@ -26,7 +27,7 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         }
 
         var consumerOptions = new ConsumerOptions { ReadCommitted = setup.Reading.ReadCommitted };
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, consumerOptions);
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(group: null, consumerOptions);
         var writerProbe = new UnreadRecords(consumer);
         var readerProbe = new UnreadRecords(consumer);
         while (true)

@@ -11,14 +11,14 @@ internal abstract class BufferEntries
     public abstract byte[]? Get(ReadOnlySpan<byte> key);
 
     /// <summary>
-    /// The entry that leaves next: that of the earliest time, and among those the first by the bytes of its key.
+    /// The next entry to be removed: the one with the earliest time. Ties are broken by the key's bytes.
     /// </summary>
     public abstract (long TimeMs, byte[] Key, byte[] Value)? First { get; }
 
     /// <summary>The time of <see cref="First"/>.</summary>
     public virtual long? FirstTimeMs => First?.TimeMs;
 
-    /// <summary>Keeps the array. An entry that is there already has its value replaced, and keeps its time.</summary>
+    /// <summary>Stores the value without copying it. An existing entry gets the new value, but keeps its time.</summary>
     /// <returns>The time of the entry.</returns>
     public abstract long Put(ReadOnlySpan<byte> key, long timeMs, byte[] value, int sizeBytes);
 
@@ -56,7 +56,7 @@ internal sealed class MemoryBuffer : BufferEntries
 
     public override long SizeBytes => _sizeBytes;
 
-    /// <summary>In the order in which they leave. Nothing may be written during the enumeration.</summary>
+    /// <summary>All entries, by time and then by key. Nothing may be written during the enumeration.</summary>
     public IEnumerable<(byte[] Key, long TimeMs, byte[] Value, int SizeBytes)> All =>
         _byTime.Select(entry => (entry.Key, entry.TimeMs, entry.Value, entry.SizeBytes));
 

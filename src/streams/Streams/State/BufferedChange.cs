@@ -6,8 +6,7 @@ using Milena.Model;
 namespace Milena.Streams;
 
 /// <summary>
-/// A change of a table that waits in a buffer, with the record that it comes from, in the format that Kafka Streams has
-/// for it since 2.4.
+/// A buffered change of a table, with the metadata of its source record. Uses the format of Kafka Streams 2.4 and later.
 /// </summary>
 /// <remarks>
 /// Numbers are big-endian. A string or byte array is preceded by its length as an int32, -1 for null.
@@ -23,8 +22,8 @@ namespace Milena.Streams;
 /// int64   time that decides when the entry leaves the buffer
 /// </code>
 /// </remarks>
-/// <param name="Source">Null for what a scheduled action has written.</param>
-/// <param name="Prior">What the table held when the first change came.</param>
+/// <param name="Source">The source record's partition and offset; null for output of a scheduled action.</param>
+/// <param name="Prior">The table's value before the first buffered change.</param>
 internal sealed record BufferedChange(
     (TopicPartition Partition, long Offset)? Source,
     long TimestampMs,
@@ -33,14 +32,14 @@ internal sealed record BufferedChange(
     byte[]? Old,
     byte[]? New)
 {
-    /// <summary>The header that names this format in the changelog.</summary>
+    /// <summary>The changelog header that identifies this format: version 3.</summary>
     public static IReadOnlyList<KeyValuePair<string, byte[]?>> Version { get; } =
         [KeyValuePair.Create("v", (byte[]?)[3])];
 
     private const int NullLength = -1;
     private const int SameAsPrior = -2;
 
-    /// <summary>What an entry counts for in <see cref="BufferConfig.MaxBytes"/>, as Kafka Streams reckons it.</summary>
+    /// <summary>The entry's size for <see cref="BufferConfig.MaxBytes"/>, computed as in Kafka Streams.</summary>
     public int EstimateSize(int keyBytes)
     {
         const int TimestampOffsetAndPartitionBytes = (2 * sizeof(long)) + sizeof(int);

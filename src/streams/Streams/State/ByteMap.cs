@@ -13,7 +13,7 @@ internal abstract class ByteMap
 
     public abstract byte[]? Get(ReadOnlySpan<byte> key);
 
-    /// <summary>The map may keep the array.</summary>
+    /// <summary>Stores a value. The map may keep the array instead of copying it.</summary>
     public abstract void Put(ReadOnlySpan<byte> key, byte[] value);
 
     /// <summary>Copies a value of at most <see cref="PackedEntries.SmallValueBytes"/>.</summary>
@@ -22,10 +22,10 @@ internal abstract class ByteMap
     public abstract void Remove(ReadOnlySpan<byte> key);
 
     /// <summary>
-    /// The entries between two keys, both included, in the order of their bytes, as they were at the call.
+    /// Returns a snapshot of the entries in a key range, sorted by key bytes.
     /// </summary>
-    /// <param name="from">Null for the first.</param>
-    /// <param name="to">Null for the last.</param>
+    /// <param name="from">The inclusive lower bound; null for none.</param>
+    /// <param name="to">The inclusive upper bound; null for none.</param>
     public abstract IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null);
 
     /// <summary>As <see cref="Scan"/>, the last key first.</summary>
@@ -35,7 +35,7 @@ internal abstract class ByteMap
     /// <summary>The entries whose keys begin with some bytes, in order.</summary>
     public IEnumerable<KeyValuePair<byte[], byte[]>> ScanPrefix(byte[] prefix)
     {
-        // The lowest key above all with the prefix. There is none if the prefix has only the highest byte.
+        // Find the first key after all keys with the prefix. There is none if all bytes of the prefix are 0xFF.
         byte[]? upperBound = null;
         var last = prefix.AsSpan().LastIndexOfAnyExcept(byte.MaxValue);
         if (last >= 0)
@@ -87,7 +87,7 @@ internal abstract class ByteMap
     }
 }
 
-/// <summary>A map in memory. Looking an entry up is fast; a scan sorts all that lies in its range.</summary>
+/// <summary>An in-memory hash map. Lookups are fast, but each scan has to sort the entries in its range.</summary>
 internal sealed class MemoryMap : ByteMap
 {
     private readonly Generation<byte[], RawFormat> _entries = new();
@@ -136,7 +136,7 @@ internal sealed class MemoryMap : ByteMap
         return found;
     }
 
-    public override void Save(StateWriter writer) => Save(writer, _entries.Count, GetUnsortedRange(null, null));
+    public override void Save(StateWriter writer) => Save(writer, _entries.Count, GetUnsortedRange(from: null, to: null));
 
     public override void Close()
     {
@@ -154,7 +154,7 @@ internal sealed class MemoryMap : ByteMap
         _entries.GetUnsortedRange(from, to).Select(entry => KeyValuePair.Create(entry.Key, entry.Value!));
 }
 
-/// <summary>Keys are equal when their bytes are, as for brokers.</summary>
+/// <summary>Compares keys by their bytes, as brokers do.</summary>
 internal sealed class ByteKeys : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static ByteKeys Instance { get; } = new();

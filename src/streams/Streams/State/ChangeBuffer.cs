@@ -7,10 +7,11 @@ namespace Milena.Streams;
 internal readonly record struct LoggedChange(
     ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
 
-/// <summary>The last change of each key. The bytes that it returns are valid until it changes.</summary>
+/// <summary>Buffers the last change of each key. Returned bytes are valid until the buffer is modified.</summary>
 /// <remarks>
-/// An entry's tag is its key's rank by first change. Its value is the timestamp and the bytes, or missing for an
-/// unpacked change.
+/// Each key has a rank: 1 for the first key that was changed, 2 for the second, and so on. The rank is stored as the tag
+/// of the key's packed entry. A small change is stored in that entry, as its timestamp followed by its value. For other
+/// changes, the entry has no value, and the change is in <see cref="_unpacked"/>.
 /// </remarks>
 internal sealed class ChangeBuffer
 {
@@ -36,7 +37,7 @@ internal sealed class ChangeBuffer
         }
     }
 
-    /// <summary>A key's change, with bytes that stay valid; null if it has none.</summary>
+    /// <summary>Returns a key's change with bytes that outlive later modifications; null if it has none.</summary>
     public LoggedChange? CopyChange(ReadOnlySpan<byte> key)
     {
         if (!_entries.TryGet(key, out var entry))
@@ -62,7 +63,8 @@ internal sealed class ChangeBuffer
             return;
         }
 
-        // Allocate first: a task may still commit after a lack of memory, so an entry must never be without its change.
+        // Allocate before reserving the entry. A task may still commit after running out of memory, so a failed
+        // allocation must not leave an entry without its change.
         var owned = isKept ? change : CopyValue(change);
         if (_unpacked.Count == _unpacked.Capacity)
         {
@@ -105,7 +107,8 @@ internal sealed class ChangeBuffer
         change.Value is { } value ? change with { Value = value.ToArray() } : change;
 
     /// <summary>
-    /// Entries move only when their size changes, so counts and the records of joins need no sorting.
+    /// Whether the entries are still stored in rank order. An entry moves only when its size changes, so counts and
+    /// join records usually need no sorting.
     /// </summary>
     private bool IsInOrder()
     {

@@ -11,9 +11,10 @@ namespace Milena.Streams;
 /// between two records, after their downstream output. If a change were logged first, a crash could lose that output
 /// for good, because the restored store would already contain the change.
 /// </remarks>
-/// <param name="maxWaitingBytes">Zero writes each change at once.</param>
+/// <param name="maxWaitingBytes">The size limit of the buffer. With zero, changes bypass the buffer.</param>
 /// <param name="defersAll">
-/// Whether changes that would be written at once wait for <see cref="Flush"/> too. All of them are written then.
+/// Whether changes that bypass the buffer are deferred until <see cref="Flush"/>, instead of being written at once.
+/// Unlike buffered changes, all deferred changes of a key are written.
 /// </param>
 /// <param name="canUndo">Whether <see cref="Undo"/> may be called.</param>
 internal sealed class Changelog(
@@ -21,7 +22,7 @@ internal sealed class Changelog(
 {
     private const string LimitHeader = "milena.limit";
 
-    /// <summary>The space for deferred changes, unless the buffer is larger.</summary>
+    /// <summary>The size limit of deferred changes. If the buffer's limit is higher, that applies instead.</summary>
     private const long MinDeferredBytes = 1 << 20;
 
     private readonly ChangeBuffer _buffer = new();
@@ -60,10 +61,10 @@ internal sealed class Changelog(
     /// <summary>How many records it has written.</summary>
     public long Written { get; private set; }
 
-    /// <summary>Whether anything waits.</summary>
+    /// <summary>Whether any buffered or deferred change is still unwritten.</summary>
     public bool HasChanges => _buffer.Count > 0 || _deferred.Count > 0;
 
-    /// <summary>Gives a store a record of its changelog, whose value <see cref="HeadroomBytes"/> has read.</summary>
+    /// <summary>Applies a changelog record, whose value was read by <see cref="HeadroomBytes"/>, to a store.</summary>
     public static void Restore(IManagedStore store, ConsumedRecord<byte[], byte[]> record)
     {
         if (store is ExpiringStore expiring)
@@ -74,7 +75,7 @@ internal sealed class Changelog(
         store.RestoreWithHeadroom(record.Key, record.Value, record.Timestamp.ToUnixTimeMilliseconds());
     }
 
-    /// <summary>Gives a store a record of its changelog straight from a fetched batch.</summary>
+    /// <summary>Applies a changelog record to a store, directly from a fetched batch.</summary>
     public static void Restore(IManagedStore store, in RecordView record, long timestampMs)
     {
         if (store is ExpiringStore expiring)
@@ -88,12 +89,12 @@ internal sealed class Changelog(
         }
         else
         {
-            store.Restore(record.Key, null, timestampMs);
+            store.Restore(record.Key, value: null, timestampMs);
         }
     }
 
-    /// <param name="key">May change after the call.</param>
-    /// <param name="value">Null if the entry is gone.</param>
+    /// <param name="key">The caller may reuse its bytes after the call.</param>
+    /// <param name="value">Null if the entry was deleted.</param>
     /// <param name="headers">Null for none.</param>
     /// <param name="isKept">Whether the value's bytes stay unchanged after the call. If not, they are copied.</param>
     public void Write(
@@ -109,7 +110,7 @@ internal sealed class Changelog(
         BufferChange(key.Span, new LoggedChange(value, timestampMs, headers ?? []), isKept);
     }
 
-    /// <summary>Writes a change past the buffer, so that a later change of the same key cannot replace it.</summary>
+    /// <summary>Writes a change without buffering, so that a later change of the same key cannot replace it.</summary>
     public void WriteUnbuffered(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
     {
         // Drop a buffered change of this key: it is older, and must not be written after this one.
@@ -118,7 +119,7 @@ internal sealed class Changelog(
     }
 
     /// <summary>Buffers a change, so that it is the key's last changelog record at the next commit.</summary>
-    /// <param name="value">Its bytes stay as they are after the call.</param>
+    /// <param name="value">Not copied, so the caller must not modify its bytes afterwards.</param>
     public void WriteLast(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs) =>
         BufferChange(key, new LoggedChange(value, timestampMs, []), isKept: true);
 
@@ -130,8 +131,8 @@ internal sealed class Changelog(
     }
 
     /// <summary>
-    /// Takes the buffered changes since <see cref="ClearUndoLog"/> back. The store still has them, so it must be
-    /// discarded.
+    /// Rolls back the changes that were buffered since <see cref="ClearUndoLog"/>. The store itself is not rolled back,
+    /// so the caller must discard the store.
     /// </summary>
     public void Undo()
     {
@@ -151,10 +152,10 @@ internal sealed class Changelog(
         ClearUndoLog();
     }
 
-    /// <summary>Writes what waits.</summary>
+    /// <summary>Writes all deferred and buffered changes.</summary>
     public void Flush()
     {
-        // A buffered change is later than all deferred ones of its key.
+        // Write the deferred changes first, because a buffered change of the same key is always newer.
         foreach (var (key, value, timestampMs, headers) in _deferred)
         {
             SendRecord(key, value, timestampMs, headers);

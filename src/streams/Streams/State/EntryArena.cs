@@ -4,7 +4,7 @@ namespace Milena.Streams;
 
 /// <summary>The pooled arrays that hold packed entries. New entries are appended to the current array.</summary>
 /// <remarks>
-/// A position is never 0, because array 0 is always empty:
+/// A position encodes where an entry is. It is never 0, because array 0 is always empty:
 /// <code>
 /// bits 31-15  number of the array
 /// bits 14-0   start within the array, divided by the alignment
@@ -26,8 +26,8 @@ internal sealed class EntryArena
     private long _liveBytes;
 
     /// <summary>
-    /// Whether a third of some full array is freed entries. Its other entries should be moved before
-    /// <see cref="ReleaseSparse"/>.
+    /// Whether a full array is sparse, which means that more than a third of it has been freed. The caller should move
+    /// the array's live entries, and then call <see cref="ReleaseSparse"/>.
     /// </summary>
     public bool HasSparse => _sparseChunkNumbers.Count > 0;
 
@@ -141,7 +141,7 @@ internal sealed class EntryArena
     {
         if (entrySize > MaxArrayBytes)
         {
-            // The entry fills its array exactly, so that no other entry starts out of a position's range.
+            // Give an oversized entry an array of its own. A position could not encode the start of an entry after it.
             return GC.AllocateUninitializedArray<byte>(entrySize);
         }
 

@@ -9,7 +9,7 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     /// Changelog records are kept a day longer than their windows, because earlier versions wrote session records with
     /// timestamps before the session's end.
     /// </summary>
-    private const long MarginMs = 86_400_000;
+    private const long MarginMs = TimeSpan.MillisecondsPerDay;
 
     /// <summary>The time of the earliest changes that its changelog has to keep.</summary>
     public long FirstLoggedMs => Math.Max(entries.FirstMs, 0) - MarginMs;
@@ -21,14 +21,14 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     protected Changelog? Changelog => changelog;
 
     /// <summary>
-    /// The time before which a restored store has expired entries that records after the last commit may still belong
-    /// to.
+    /// If the restored store is ahead of the last commit, returns the time before which its entries have expired.
+    /// Otherwise returns <see cref="long.MinValue"/>.
     /// </summary>
     /// <remarks>
-    /// Changes are written before the commit, and a crash may happen in between. Such an expired entry was complete,
-    /// and must not be started again from zero.
+    /// Changes are written before the commit, so after a crash the store can be ahead. Reprocessed records may then
+    /// belong to entries that have already expired. Those entries were complete, and must not restart from zero.
     /// </remarks>
-    /// <param name="committedMs">The time of the task at that commit.</param>
+    /// <param name="committedMs">The task's time at the last commit.</param>
     public long GetExpiredBeforeMs(long committedMs) =>
         entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
 
@@ -40,8 +40,8 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     public long GetFirstVisibleMs(Watermarks watermarks) => entries.GetFirstMsAt(watermarks.LateLimitMs);
 
     /// <summary>
-    /// Keeps entries from expiring by a time later than this. The limit is written to the changelog, so that a restored
-    /// store keeps the same entries.
+    /// Caps the time that is used to expire entries. The limit is written to the changelog, so that a restored store
+    /// keeps the same entries.
     /// </summary>
     /// <param name="timeMs"><see cref="long.MaxValue"/> for no limit.</param>
     public void SetExpiryLimit(long timeMs)

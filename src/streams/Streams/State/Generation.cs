@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Milena.Streams;
 
 /// <param name="Value">Null if the entry was removed.</param>
-/// <param name="IsWritten">Whether the disk has the same.</param>
+/// <param name="IsWritten">Whether this value is already on the disk.</param>
 internal readonly record struct CachedValue<T>(T? Value, bool IsWritten)
     where T : class;
 
@@ -14,6 +14,7 @@ internal sealed class Generation<T, TFormat>
     where T : class
     where TFormat : IDiskFormat<T>
 {
+    /// <summary>The tag of a packed entry whose value is already on the disk. Other entries have the tag 0.</summary>
     private const int WrittenTag = 1;
 
     private readonly PackedEntries _small = new();

@@ -33,7 +33,9 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <summary>The most values that <see cref="Update"/> holds before it writes them.</summary>
     private const int UpdatesPerWrite = 128;
 
-    /// <summary>The fewest changes for which a running task waits until the disk has synced a file.</summary>
+    /// <summary>
+    /// The minimum number of changes for which a running task uses a bulk write, which waits for a file sync.
+    /// </summary>
     private const int MinBulkChanges = 50_000;
 
     private readonly Lock _lock = new();
@@ -87,7 +89,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    /// <summary>Keeps the value. One that is changed later has to be put again.</summary>
+    /// <summary>Stores a value, possibly without copying it. After modifying the value, put it again.</summary>
     /// <param name="value">Null removes the entry.</param>
     public void Put(ReadOnlySpan<byte> key, T? value)
     {
@@ -98,7 +100,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     }
 
     /// <summary>Changes the values of distinct keys. Those that are not in memory go straight to the disk.</summary>
-    /// <param name="apply">Gets the key's value, or null, and its change. Returns the new value.</param>
+    /// <param name="apply">Computes the new value from the key's current value (or null) and its change.</param>
     public void Update<TChange>(IEnumerable<KeyValuePair<byte[], TChange>> changes, Func<T?, TChange, T> apply)
     {
         lock (_lock)
@@ -128,7 +130,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     }
 
     /// <summary>
-    /// The entries between two keys, both included, in the order of their bytes, as they were at the call.
+    /// Returns a snapshot of the entries in an inclusive key range, sorted by key bytes.
     /// </summary>
     /// <param name="isBack">Whether the last key comes first.</param>
     public IEnumerable<KeyValuePair<byte[], T>> Scan(byte[]? from, byte[]? to, bool isBack = false)
@@ -153,7 +155,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         return MergeSorted(inMemory, onDisk);
     }
 
-    /// <summary>Writes all that lies in memory to the disk.</summary>
+    /// <summary>Moves all in-memory entries to the disk.</summary>
     public void SpillAll()
     {
         lock (_lock)
@@ -176,7 +178,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     }
 
     /// <summary>
-    /// Takes over the last changes of a restore. The caller must neither use them nor count their memory any more.
+    /// Takes ownership of the last changes of a restore. The caller must no longer use them or account for their memory.
     /// </summary>
     public void TakeRestored(Generation<T, TFormat> changes)
     {
@@ -194,7 +196,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             }
             else
             {
-                foreach (var (key, value) in changes.GetUnsortedRange(null, null))
+                foreach (var (key, value) in changes.GetUnsortedRange(from: null, to: null))
                 {
                     Put(key, value, isWritten: false);
                 }
@@ -219,8 +221,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             writer.WriteMap(_disk);
             _disk?.Dispose();
             _disk = null;
-            var onlyInOld = _old.GetUnsortedRange(null, null).Where(entry => !_young.Contains(entry.Key));
-            foreach (var (key, value) in onlyInOld.Concat(_young.GetUnsortedRange(null, null)))
+            var onlyInOld = _old.GetUnsortedRange(from: null, to: null).Where(entry => !_young.Contains(entry.Key));
+            foreach (var (key, value) in onlyInOld.Concat(_young.GetUnsortedRange(from: null, to: null)))
             {
                 writer.WriteBytes(key);
                 writer.WriteBytes(value is null ? null : TFormat.Write(value));

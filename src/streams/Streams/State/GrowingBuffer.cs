@@ -28,14 +28,14 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
     private readonly SortedSet<byte[]> _lowestIndexKeys = new(ByteOrder.Instance);
 
     /// <summary>
-    /// The disk has no lower index key. Scans begin here, to skip the tombstones of all earlier entries.
+    /// A lower bound for the index keys on the disk. Scans start here, to skip the tombstones of removed entries.
     /// </summary>
     private byte[] _indexScanStart = [IndexPrefix];
     private IDiskMap? _disk;
     private long _diskCount;
     private long _diskBytes;
 
-    /// <summary>How many bytes count as used memory.</summary>
+    /// <summary>The bytes that this buffer has charged to the shared memory budget.</summary>
     private long _accountedBytes;
 
     public override long Count => _inMemory.Count + _diskCount;
@@ -205,7 +205,7 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
 
     private void UpdateMemoryAccount()
     {
-        // An entry in memory has a place in a dictionary and one in a tree.
+        // Count the overhead twice, because each in-memory entry is in both a dictionary and a sorted set.
         var bytes = _inMemory.SizeBytes + (_inMemory.Count * 2 * StateMemory.EntryBytes);
         memory.Add(bytes - _accountedBytes);
         _accountedBytes = bytes;

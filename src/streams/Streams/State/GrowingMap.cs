@@ -8,11 +8,11 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
     private readonly Generations<byte[], RawFormat> _entries = new(name, memory);
 
     /// <summary>
-    /// The changes that a restore has brought since it last wrote to the disk; null outside of a restore.
+    /// The restored changes that are not yet written to the disk; null unless a restore is running.
     /// </summary>
     private Generation<byte[], RawFormat>? _restored;
 
-    /// <summary>How many of their bytes count as used memory.</summary>
+    /// <summary>The bytes of <see cref="_restored"/> that have been charged to the shared memory budget.</summary>
     private long _accountedBytes;
 
     /// <summary>An estimate once there are entries on the disk.</summary>
@@ -80,7 +80,7 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
 
     private void SpillIfFull(Generation<byte[], RawFormat> restored)
     {
-        // Count in steps, because concurrent restores would contend for the counter.
+        // Update the shared memory counter in batches, because concurrent restores would contend for it.
         if (restored.Bytes - _accountedBytes < memory.MinSpillBytes / AccountingStepsPerSpill)
         {
             return;

@@ -3,8 +3,8 @@ namespace Milena.Streams;
 /// <summary>Windows in memory that spill to the disk when the memory is full.</summary>
 /// <remarks>
 /// Time is divided into segments, each with its own entries and files. Expired windows are dropped with their segment,
-/// without a search. An entry holds one key's windows within a segment. The time index stays in memory. The records of
-/// a join pass through a <see cref="JoinSlice"/> first.
+/// without a search. An entry, called a page, holds one key's windows within a segment. The time index stays in memory.
+/// New records of a join are first collected in a <see cref="JoinSlice"/>, which covers part of a segment's time range.
 /// </remarks>
 /// <param name="isOrderedByTime">As for <see cref="MemoryWindows"/>.</param>
 internal sealed class GrowingWindows(string name, StateMemory memory, long retentionMs, bool isOrderedByTime = false)
@@ -13,7 +13,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     /// <summary>The approximate memory of an index entry, without its key.</summary>
     private const int IndexOverhead = 100;
 
-    /// <summary>Shorter segments would cost more to begin and end than they save.</summary>
+    /// <summary>Opening and closing shorter segments would cost more than they save.</summary>
     private const long MinSegmentMs = 60_000;
     private const long MinSliceMs = 100;
     private const int MaxSlices = 16;
@@ -26,11 +26,12 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         : null;
 
     /// <summary>
-    /// The earliest first. Of a key's records with equal time, those in a slice have arrived after those in a segment.
+    /// The slices in time order. If a key has records with equal timestamps in both a slice and a segment, the records
+    /// in the slice arrived later.
     /// </summary>
     private readonly List<JoinSlice> _slices = [];
 
-    /// <summary>No window in the segments begins later.</summary>
+    /// <summary>An upper bound for the start times of the windows in the segments.</summary>
     private long _lastInSegmentsMs = long.MinValue;
 
     public override string Shape => $"disk {RetentionMs} {_segmentMs} {_timeIndex is not null}";
@@ -93,7 +94,8 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             var sliceBytesBefore = slice?.Bytes ?? 0;
             if (slice is null || !slice.TryAdd(key, startMs, value))
             {
-                // The key's records leave the slice first, because records of equal time keep their order.
+                // Store the record in the segment. Move the key's earlier records out of the slice first, so that records
+                // with equal timestamps stay in arrival order.
                 var segment = GetOrCreateSegment(slice?.LastMs ?? startMs);
                 var sliceRecords = slice is null ? default : slice.GetRecords(key);
                 var page = AppendToPage(segment.Get(key), sliceRecords);
@@ -158,7 +160,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
             var pages = _segments
                 .Where(segment => IsSegmentInRange(segment.Key, firstMs, toMs))
-                .SelectMany(segment => segment.Value.Scan(null, null));
+                .SelectMany(segment => segment.Value.Scan(from: null, to: null));
             var found = new List<(byte[] Key, long StartMs, byte[] Value)>();
             foreach (var (key, page) in pages)
             {
@@ -210,6 +212,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             writer.Write(startMs);
         }
 
+        // A null key ends the time index.
         writer.WriteBytes(null);
     }
 
@@ -282,7 +285,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
-    /// <summary>Moves all slices into their segments, for the operations that know only those.</summary>
+    /// <summary>Moves all slices into their segments, for operations that read only segments.</summary>
     private void MergeSlices()
     {
         while (_slices.Count > 0)
@@ -312,7 +315,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         return page;
     }
 
-    /// <param name="startMs">The latest beginning that will be written.</param>
+    /// <param name="startMs">The latest window start that the caller will write to the segment.</param>
     private Generations<WindowPage, WindowPage> GetOrCreateSegment(long startMs)
     {
         _lastInSegmentsMs = Math.Max(_lastInSegmentsMs, startMs);
@@ -364,7 +367,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         }
     }
 
-    /// <summary>Takes windows out of the index that begin before a time.</summary>
+    /// <summary>Removes the windows that start before the given time from the index.</summary>
     private void TrimTimeIndex(long beforeMs)
     {
         while (_timeIndex?.Min is { Key: not null } earliest && earliest.StartMs < beforeMs)

@@ -4,7 +4,7 @@ namespace Milena.Streams;
 /// Wraps disk errors in an exception that names the store. No record causes such an error, so no record may be skipped
 /// for it.
 /// </summary>
-/// <param name="name">The store and its task.</param>
+/// <param name="name">Identifies the store and its task in error messages.</param>
 internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
 {
     public long Count => disk.Count;

@@ -1,10 +1,10 @@
 namespace Milena.Streams;
 
-/// <summary>Keeps state that outgrows the memory. The package <c>Milena.Streams.Disk</c> has one.</summary>
+/// <summary>Stores state that does not fit into memory. <c>Milena.Streams.Disk</c> has an implementation.</summary>
 public interface IStateDisk
 {
     /// <summary>Opens an empty map.</summary>
-    /// <param name="name">Names it among those of this process.</param>
+    /// <param name="name">Identifies the map within this process.</param>
     IDiskMap Open(string name);
 
     /// <summary>
@@ -14,9 +14,9 @@ public interface IStateDisk
     string? Folder => null;
 
     /// <summary>
-    /// Opens a map with the files that <see cref="IDiskMap.Keep"/> has left, and takes them away from there.
+    /// Opens a map from the files that <see cref="IDiskMap.Keep"/> saved, and moves them out of the given path.
     /// </summary>
-    /// <exception cref="NotSupportedException">This disk keeps nothing.</exception>
+    /// <exception cref="NotSupportedException">This disk does not save state across restarts.</exception>
     IDiskMap Reopen(string name, string path) =>
         throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
 }
@@ -41,11 +41,10 @@ public interface IDiskMap : IDisposable
     void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes) => Write(changes);
 
     /// <summary>
-    /// The entries between two keys, both included, in the order of their bytes, as they were when the enumeration
-    /// began.
+    /// Returns the entries in a key range, sorted by key bytes. The snapshot is taken when the enumeration starts.
     /// </summary>
-    /// <param name="from">Null for the first.</param>
-    /// <param name="to">Null for the last.</param>
+    /// <param name="from">The inclusive lower bound; null for none.</param>
+    /// <param name="to">The inclusive upper bound; null for none.</param>
     IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to);
 
     /// <summary>
@@ -54,8 +53,8 @@ public interface IDiskMap : IDisposable
     IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => Scan(from, to).Reverse();
 
     /// <summary>
-    /// Closes the map, and leaves its files, with all that was written, in a new folder. It is disposed afterwards.
+    /// Closes the map, and saves its complete contents in a new folder. The caller disposes the map afterwards.
     /// </summary>
-    /// <exception cref="NotSupportedException">This disk keeps nothing.</exception>
+    /// <exception cref="NotSupportedException">This disk does not save state across restarts.</exception>
     void Keep(string path) => throw new NotSupportedException($"{GetType().Name} keeps no state over restarts.");
 }

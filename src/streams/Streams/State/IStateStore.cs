@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>State that a task keeps, and writes to a topic of its own so that it survives the task.</summary>
+/// <summary>The local state of a task. It is backed by a changelog topic, so that it survives the task.</summary>
 public interface IStateStore
 {
     /// <summary>The name that the store has in its topology.</summary>
@@ -36,7 +36,7 @@ public interface IReadOnlyKeyValueStore<TKey, TValue> : IStateStore
     /// </summary>
     IEnumerable<KeyValuePair<TKey, TValue>> ReverseRange(TKey from, TKey to) => Range(from, to).Reverse();
 
-    /// <summary>The entries whose keys' bytes begin with those of a prefix, in the order of these bytes.</summary>
+    /// <summary>The entries whose serialized keys start with the serialized prefix, sorted by key bytes.</summary>
     /// <param name="format">
     /// Writes the prefix; null for the default format of its type, which is UTF-8 for a string.
     /// </param>
@@ -58,7 +58,7 @@ public interface IKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<TKey, TVa
 }
 
 /// <summary>
-/// The values of each key over time, for processors. What is read and written without a time is the latest.
+/// Stores the values of each key over time, for processors. Operations without a timestamp use the latest value.
 /// </summary>
 public interface IVersionedKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<TKey, TValue>
 {
@@ -69,15 +69,15 @@ public interface IVersionedKeyValueStore<TKey, TValue> : IReadOnlyKeyValueStore<
     bool TryGet(TKey key, DateTimeOffset asOf, [MaybeNullWhen(false)] out TValue value);
 
     /// <summary>
-    /// Sets the value from a time on, until the next one. A time before the store's history changes nothing.
+    /// Sets the value from the timestamp until the key's next version. Ignored if it is older than the store's history.
     /// </summary>
     void Put(TKey key, TValue value, DateTimeOffset timestamp);
 
-    /// <summary>Says that the key has no value from a time on, until the next one.</summary>
+    /// <summary>Marks the key as deleted from the timestamp until the key's next version.</summary>
     void Delete(TKey key, DateTimeOffset timestamp);
 }
 
-/// <summary>A value, and the time in which it held.</summary>
+/// <summary>A value, and the period during which it was valid.</summary>
 /// <param name="From">The timestamp of the record that set it.</param>
 /// <param name="Until">When it was replaced or deleted; null for the latest value.</param>
 public sealed record Versioned<TValue>(TValue Value, DateTimeOffset From, DateTimeOffset? Until);
@@ -89,7 +89,7 @@ public sealed record Versioned<TValue>(TValue Value, DateTimeOffset From, DateTi
 public interface IReadOnlyVersions<TKey, TValue> : IStateStore
 {
     /// <summary>
-    /// The values of a key that held at some moment between two times, both included, the earliest first.
+    /// Returns the values of a key that were valid at any time in an inclusive range, the earliest first.
     /// </summary>
     /// <param name="from">
     /// Null for the beginning of the history. Values that ended before the history are not returned.
@@ -118,7 +118,7 @@ internal interface IRawKeys
     IEnumerable<byte[]> RawKeys { get; }
 }
 
-/// <summary>What a task does with each kind of store.</summary>
+/// <summary>The operations that a task uses to restore and close any kind of store.</summary>
 internal interface IManagedStore : IStateStore
 {
     /// <summary>Applies a changelog record.</summary>
@@ -136,8 +136,7 @@ internal interface IManagedStore : IStateStore
         Restore(key, value.ToArray(), timestampMs);
 
     /// <summary>
-    /// Announces many changelog records. The store is not read or saved until <see cref="EndRestore"/>, but it may be
-    /// closed.
+    /// Starts a bulk restore. The store is not read or saved until <see cref="EndRestore"/>, but it may be closed.
     /// </summary>
     void BeginRestore()
     {

@@ -7,15 +7,15 @@ namespace Milena.Streams;
 /// disk.
 /// </summary>
 /// <remarks>
-/// A value has a key's records in the format of <see cref="WindowPage"/>, in the order of their arrival. Its tag counts
-/// them.
+/// Each entry holds one key's records in arrival order, in the format of <see cref="WindowPage"/>. The entry's tag is the
+/// number of records.
 /// </remarks>
-/// <param name="lastMs">Included.</param>
+/// <param name="lastMs">The inclusive end of the time span.</param>
 internal sealed class JoinSlice(long firstMs, long lastMs)
 {
     /// <summary>
-    /// Adding a record copies the key's others, and a lookup reads them all. So frequent keys are better off in a
-    /// sorted page.
+    /// Adding a record copies all other records of its key, and a lookup reads them all. Keys with more records than
+    /// this are therefore stored in a sorted page instead.
     /// </summary>
     private const int MaxRecordsPerKey = 4;
     private const int MaxBytesPerKey = 16 << 10;
@@ -34,7 +34,7 @@ internal sealed class JoinSlice(long firstMs, long lastMs)
     public ReadOnlySpan<byte> GetRecords(ReadOnlySpan<byte> key) =>
         _entries.TryGet(key, out var entry) ? entry.Value : default;
 
-    /// <returns>False if the key has too much here, or is excluded.</returns>
+    /// <returns>False if the key is excluded, or has reached its record or size limit.</returns>
     public bool TryAdd(ReadOnlySpan<byte> key, long timestampMs, ReadOnlySpan<byte> value)
     {
         var exists = _entries.TryGet(key, out var existing);
@@ -53,7 +53,7 @@ internal sealed class JoinSlice(long firstMs, long lastMs)
         return true;
     }
 
-    /// <summary>Drops a key's records, and takes no more of them.</summary>
+    /// <summary>Removes a key's records, and makes <see cref="TryAdd"/> reject the key from now on.</summary>
     public void ExcludeKey(ReadOnlySpan<byte> key) => _entries.Put(key, null);
 
     public void Clear() => _entries.Clear();

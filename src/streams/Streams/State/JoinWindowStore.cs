@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>The records of one side of a stream join, by key and timestamp. Duplicates of both are kept.</summary>
+/// <summary>Stores the records of one side of a stream join. Several may have the same key and timestamp.</summary>
 internal sealed class JoinWindowStore<TKey, TValue>(
     string name, WindowEntries entries, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IPersistentStore
@@ -27,7 +27,7 @@ internal sealed class JoinWindowStore<TKey, TValue>(
         using var keyBytes = _keys.Write(key);
         if (!value.Has)
         {
-            WriteToChangelog(keyBytes.Span, null, timestampMs);
+            WriteToChangelog(keyBytes.Span, value: null, timestampMs);
             return;
         }
 
@@ -67,8 +67,8 @@ internal sealed class JoinWindowStore<TKey, TValue>(
 
     private void WriteToChangelog(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
     {
-        // Do not log expired records: a changelog is purged from its start, so they would stay forever after a record
-        // with a far-future timestamp.
+        // Do not log expired records. A changelog is purged only from its start, so one record with a far-future
+        // timestamp would prevent all expired records after it from ever being purged.
         if (Changelog is not null && timestampMs >= FirstLoggedMs)
         {
             _sequence = (_sequence + 1) & int.MaxValue;

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Streams;
 
-/// <summary>A store whose entries can stay on the local disk while no task has it.</summary>
+/// <summary>A store that can be saved to the local disk when its task closes, and loaded again later.</summary>
 internal interface IPersistentStore : IManagedStore
 {
     /// <summary>
@@ -11,15 +11,15 @@ internal interface IPersistentStore : IManagedStore
     /// </summary>
     string? Shape { get; }
 
-    /// <summary>The store is of no use afterwards, and has to be closed.</summary>
+    /// <summary>Saves the entries. Afterwards, the store must not be used, only closed.</summary>
     void Save(StateWriter writer);
 
     /// <summary>Fills an empty store.</summary>
     void Load(StateReader reader);
 }
 
-/// <summary>Writes the entries of a store that lie in memory to a file, and moves those on a disk beside it.</summary>
-/// <param name="folder">That of the file.</param>
+/// <summary>Writes a store's in-memory entries to a file, and moves its disk maps into the same folder.</summary>
+/// <param name="folder">The folder that contains the file.</param>
 internal sealed class StateWriter(Stream file, string folder) : BinaryWriter(file, Encoding.UTF8, leaveOpen: true)
 {
     private int _mapCount;
@@ -31,7 +31,7 @@ internal sealed class StateWriter(Stream file, string folder) : BinaryWriter(fil
         Write(bytes.AsSpan());
     }
 
-    /// <param name="map">It is closed afterwards. Null for none.</param>
+    /// <param name="map">The map to save, or null. This call closes the map.</param>
     public void WriteMap(IDiskMap? map)
     {
         if (map is null)

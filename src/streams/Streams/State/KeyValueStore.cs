@@ -9,6 +9,7 @@ internal class KeyValueStore<TKey, TValue>(
     string name, ByteMap entries, ISerde<TKey> keys, ISerde<TValue> values, TaskContext context, Changelog? changelog)
     : IKeyValueStore<TKey, TValue>, IReadOnlyVersions<TKey, TValue>, IPersistentStore, IRawKeys
 {
+    /// <summary>The size of the timestamp that precedes the value in each entry.</summary>
     private protected const int TimeBytes = HeadroomBytes.Headroom;
 
     protected readonly SerdeBytes<TKey> Keys = new(keys, changelog?.Topic ?? name, isKey: true);
@@ -28,7 +29,7 @@ internal class KeyValueStore<TKey, TValue>(
         return entries.Get(bytes.Span) is { } found ? DecodeEntry(found) : default;
     }
 
-    /// <summary>The value that held at a time; the latest one where the store keeps no history.</summary>
+    /// <summary>Returns the key's value at the given time, or its latest value if the store has no history.</summary>
     public virtual Stamped<TValue> GetAsOf(TKey key, long timestampMs) => Get(key);
 
     public virtual IReadOnlyList<Versioned<TValue>> VersionsOf(
@@ -51,7 +52,7 @@ internal class KeyValueStore<TKey, TValue>(
         return [new(latest.Value, validFrom, Until: null)];
     }
 
-    /// <param name="value">None deletes the entry.</param>
+    /// <param name="value">A missing value deletes the entry.</param>
     public PutResult Put(TKey key, in Maybe<TValue> value, long timestampMs)
     {
         using var keyBytes = Keys.Write(key);
@@ -166,7 +167,7 @@ internal class KeyValueStore<TKey, TValue>(
 
     void IKeyValueStore<TKey, TValue>.Delete(TKey key) => Put(key, default, RecordTimeMs);
 
-    /// <summary>Processors' entries have the time of the current record.</summary>
+    /// <summary>The timestamp for entries that a processor writes: the time of the current record.</summary>
     private long RecordTimeMs => context.RecordTimeMs;
 
     private static byte[] PrependTimestamp(ReadOnlySpan<byte> value, long timestampMs)

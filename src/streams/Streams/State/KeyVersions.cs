@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Milena.Streams;
 
 /// <summary>
-/// The versions of one key, the earliest first. A version without an entry says that the key has no value from then on.
+/// The versions of one key, the earliest first. A version with a null entry is a tombstone.
 /// </summary>
 internal sealed class KeyVersions : IDiskFormat<KeyVersions>
 {
@@ -85,10 +85,10 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
         return index == Count - 1;
     }
 
-    /// <returns>The index of the last version that holds from that time or before; -1 where there is none.</returns>
+    /// <returns>The index of the last version that starts at or before the timestamp; -1 if there is none.</returns>
     public int FindVersionAt(long timestampMs)
     {
-        // Most records are the latest of their key.
+        // Search from the end, because most records are the newest of their key.
         var index = Count - 1;
         while (index >= 0 && _versions[index].FromMs > timestampMs)
         {

@@ -5,16 +5,17 @@ internal sealed class OwnMap : ByteMap
 {
     private readonly Lock _lock = new();
 
-    /// <summary>Null once it is closed: a query may still ask then.</summary>
+    /// <summary>Null after <see cref="Close"/>. Queries may still arrive then, and see an empty map.</summary>
     private GuardedDisk? _map;
 
     /// <exception cref="StreamsException">The map has entries.</exception>
     public OwnMap(string name, IDiskMap map)
     {
-        // Entries of an earlier run may be of changes that were never committed, or of keys whose tombstones are gone.
+        // Reject entries of an earlier run. They may contain uncommitted changes, or deleted keys whose tombstones are
+        // no longer in the changelog.
         try
         {
-            if (map.Scan(null, null).Any())
+            if (map.Scan(from: null, to: null).Any())
             {
                 throw new StreamsException(
                     $"The map for the state store {name} has entries. It has to be empty, because the changelog fills it.");

@@ -17,15 +17,15 @@ internal sealed class PackedEntries
     private readonly EntryArena _arena = new();
 
     /// <summary>
-    /// Probed linearly, so that a missing key misses the processor's cache once. A slot has the key's hash in its upper
-    /// half, and the entry's position in the lower half. A free slot is 0.
+    /// Uses linear probing, so that looking up a missing key costs only one CPU cache miss. A slot has the key's hash in
+    /// its upper 32 bits, and the entry's position in its lower 32 bits. A free slot is 0.
     /// </summary>
     private ulong[] _slots = new ulong[MinSlots];
 
     public int Count { get; private set; }
 
     /// <summary>
-    /// The memory that the entries count as. It leaves space for freed entries, for growing and for sorting.
+    /// The estimated memory use. It includes an allowance for freed entries, for growth and for sorting.
     /// </summary>
     public long Bytes { get; private set; }
 
@@ -100,11 +100,11 @@ internal sealed class PackedEntries
         }
     }
 
-    /// <summary>Some entries in the order of their keys' bytes. The result is valid until the table changes.</summary>
+    /// <summary>Sorts the matching entries by key bytes. The result is valid until the table changes.</summary>
     public SortedEntries Sort(Func<PackedEntry, bool> isWanted) => new(_arena, Count, isWanted);
 
     /// <summary>Removes all entries, and returns their arrays to the pool.</summary>
-    /// <param name="willRefill">Whether about as many entries will come again.</param>
+    /// <param name="willRefill">Whether a similar number of entries will follow, so the slots are worth keeping.</param>
     public void Clear(bool willRefill = false)
     {
         var willReuseSlots = willRefill && Count >= _slots.Length / 8;
@@ -162,7 +162,7 @@ internal sealed class PackedEntries
         _slots[gap] = 0;
     }
 
-    /// <summary>Gives an entry a new place, without its value.</summary>
+    /// <summary>Moves an entry's key and tag to a new position. The caller must write the value.</summary>
     private PackedEntry RelocateEntry(ref ulong slot, int valueLength)
     {
         var oldPosition = (uint)slot;

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Milena.Streams;
 
-/// <summary>A view of one entry of <see cref="PackedEntries"/>, which is valid until they change.</summary>
+/// <summary>A view of one entry in a <see cref="PackedEntries"/> table. Valid until the table changes.</summary>
 /// <remarks>
 /// <code>
 /// position  type   field
@@ -32,7 +32,7 @@ internal readonly struct PackedEntry(byte[] array, int start)
     public ReadOnlyMemory<byte> ValueMemory =>
         array.AsMemory(start + HeaderBytes + KeyLength, Math.Max(0, ValueLength));
 
-    /// <summary>A number for the owner. It is 0 for a new key, and stays when the value is replaced.</summary>
+    /// <summary>A number for the caller's own use. It starts at 0, and is kept when the value is replaced.</summary>
     public ref int Tag => ref Field(2);
 
     public bool IsFree => KeyLength < 0;
@@ -44,10 +44,11 @@ internal readonly struct PackedEntry(byte[] array, int start)
 
     private ref int ValueLength => ref Field(1);
 
+    /// <summary>The size of an entry, rounded up to a multiple of the alignment.</summary>
     public static int SizeOf(int keyLength, int valueLength) =>
         checked(HeaderBytes + keyLength + Math.Max(0, valueLength) + Alignment - 1) & -Alignment;
 
-    /// <summary>Writes all but the value's bytes.</summary>
+    /// <summary>Writes the header and the key, but not the value.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Initialize(ReadOnlySpan<byte> key, int valueLength, int tag)
     {

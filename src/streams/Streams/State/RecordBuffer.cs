@@ -38,7 +38,7 @@ internal sealed class RecordBuffer<TKey, TValue>(
 
     public string Name => name;
 
-    /// <summary>The latest time of all records that came.</summary>
+    /// <summary>The highest timestamp of all records added so far.</summary>
     public long LatestMs { get; private set; } = -1;
 
     /// <returns>False if the record is so late that it need not wait.</returns>
@@ -115,12 +115,13 @@ internal sealed class RecordBuffer<TKey, TValue>(
             WriteBytes(writer, value);
         }
 
+        // The prior and the old value.
         WriteBytes(writer, (byte[]?)null);
         WriteBytes(writer, (byte[]?)null);
         using var bytes = _values.Write(record.Value);
         WriteInt32(writer, bytes.Span.Length);
         writer.Write(bytes.Span);
-        WriteInt64(writer, 0L);
+        WriteInt64(writer, 0L); // Unused.
         return writer.WrittenSpan.ToArray();
     }
 
@@ -190,8 +191,8 @@ internal sealed class RecordBuffer<TKey, TValue>(
     }
 }
 
-/// <summary>A record that waits.</summary>
+/// <summary>A record in a <see cref="RecordBuffer{TKey, TValue}"/>.</summary>
 /// <param name="Entry">The key by which it is removed from the buffer.</param>
-/// <param name="Source">Where it comes from.</param>
+/// <param name="Source">The partition and offset from which the record was read.</param>
 internal readonly record struct Buffered<TKey, TValue>(
     byte[] Entry, Record<TKey, TValue> Record, (TopicPartition Partition, long Offset)? Source);

@@ -6,13 +6,13 @@ namespace Milena.Streams;
 /// <summary>
 /// Serializes and deserializes synchronously, for code that cannot await: state stores, and the input of a source.
 /// </summary>
-/// <remarks>A serde that has to fetch a schema first is waited for. That happens once for each schema.</remarks>
+/// <remarks>A call blocks if the serde must fetch a schema first. That happens once for each schema.</remarks>
 internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
 {
     private readonly IRecordSerde<T>? _recordSerde = serde as IRecordSerde<T>;
     private ArrayBufferWriter<byte>? _writer;
 
-    /// <summary>The bytes belong to the caller until the result is disposed.</summary>
+    /// <summary>Serializes a value into a reusable buffer. The bytes are valid until the result is disposed.</summary>
     public Written Write(T value)
     {
         // Take the buffer out of its field while it is in use. Concurrent readers on other threads then create their

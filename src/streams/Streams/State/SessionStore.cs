@@ -8,10 +8,10 @@ namespace Milena.Streams;
 public interface IReadOnlySessionStore<TKey, TValue> : IStateStore
 {
     /// <summary>Gets the value of a key in one session. False if there is none with exactly these bounds.</summary>
-    /// <param name="session">From its first record to its last.</param>
+    /// <param name="session">The timestamps of the session's first and last record.</param>
     bool TryGet(TKey key, Window session, [MaybeNullWhen(false)] out TValue value);
 
-    /// <summary>The sessions of a key that reach into a span of time, the earliest first.</summary>
+    /// <summary>The sessions of a key that overlap a time range, the earliest first.</summary>
     IEnumerable<KeyValuePair<Window, TValue>> Fetch(TKey key, DateTimeOffset from, DateTimeOffset to);
 }
 
@@ -46,7 +46,7 @@ internal sealed class SessionStore<TKey, TValue>(
         return new Maybe<TValue>(ReadValue(entry));
     }
 
-    /// <summary>The sessions of a key that reach into a span of time, the earliest first.</summary>
+    /// <summary>The sessions of a key that overlap a time range, the earliest first.</summary>
     public IReadOnlyList<(Window Window, TValue Value)> Find(TKey key, long fromMs, long toMs)
     {
         using var bytes = _keys.Write(key);
@@ -66,8 +66,7 @@ internal sealed class SessionStore<TKey, TValue>(
     }
 
     /// <summary>
-    /// All sessions that end between two times, both included: by their ends, their beginnings and the bytes of their
-    /// keys.
+    /// All sessions that end within an inclusive time range, sorted by end, then by start, then by key bytes.
     /// </summary>
     public IEnumerable<(Windowed<TKey> Key, Maybe<TValue> Value)> FetchAll(long fromMs, long toMs) =>
         Entries.FetchAll(fromMs, toMs)
@@ -75,7 +74,7 @@ internal sealed class SessionStore<TKey, TValue>(
             .ThenBy(entry => ReadStartMs(entry.Value))
             .Select(entry => DecodeSession(entry.Key, endMs: entry.StartMs, entry.Value));
 
-    /// <param name="value">None removes the session.</param>
+    /// <param name="value">A missing value removes the session.</param>
     public void Put(TKey key, Window session, in Maybe<TValue> value, long timestampMs)
     {
         using var keyBytes = _keys.Write(key);

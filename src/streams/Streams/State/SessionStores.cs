@@ -5,7 +5,7 @@ namespace Milena.Streams;
 /// <summary>Describes the stores of tables with sessions.</summary>
 internal static class SessionStores
 {
-    /// <exception cref="ArgumentException">Sessions would be gone before they are closed.</exception>
+    /// <exception cref="ArgumentException">The retention would delete sessions before they close.</exception>
     public static StoreDefinition Describe<TKey, TValue>(
         string name,
         SessionWindows windows,

@@ -7,9 +7,10 @@ namespace Milena.Streams;
 
 /// <summary>Enumerates copies of packed entries in the order of their keys' bytes.</summary>
 /// <remarks>
-/// It sorts by the first bytes after the prefix that all keys share, and each run of equal ones by the next bytes.
-/// Comparing whole keys would miss the processor's cache for each comparison. Its loops skip tiered compilation,
-/// because a restore runs in a process that has just started.
+/// Comparing whole keys would cause a CPU cache miss for each comparison. Instead, the sort skips the prefix that all
+/// keys share, and sorts by the next seven bytes as one number, called a digit. Each run of keys with equal digits is
+/// then sorted by the following digit. The hot loops skip tiered compilation, because a restore runs in a process that
+/// has just started.
 /// </remarks>
 internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>
 {
@@ -45,7 +46,7 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
     public IEnumerator<KeyValuePair<byte[], byte[]?>> GetEnumerator() =>
         Enumerable.Range(0, Count).Select(i => EntryAt(i).Copy()).GetEnumerator();
 
-    /// <summary>As enumerating, without garbage: the arrays are used again after each call.</summary>
+    /// <summary>Visits the entries in order. The arrays are reused, so the visitor must not keep them.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void ForEach(Action<byte[], byte[]?> visit)
     {
@@ -62,6 +63,7 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
+    /// <summary>Copies the bytes into a reusable array of the same length, or a new one if they are large.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static byte[] Lend(ReadOnlySpan<byte> bytes, byte[]?[] arraysByLength)
     {
@@ -77,8 +79,8 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
     }
 
     /// <summary>
-    /// The first bytes of a key as a number. The length in its last byte puts a key before the longer keys that begin
-    /// with it.
+    /// Packs the first seven bytes of a key into a number. The lowest byte holds the key's length (255 for longer keys),
+    /// so that a key sorts before the longer keys that start with it.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong DigitOf(ReadOnlySpan<byte> key)
@@ -98,7 +100,7 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
     }
 
     /// <summary>
-    /// A radix sort in place, from the highest bits that differ. Each level of its recursion settles eight bits.
+    /// An in-place radix sort that starts at the highest differing bit. Each level of recursion sorts by eight bits.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static void Sort(Span<ulong> digits, Span<uint> positions)
@@ -172,8 +174,8 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
 
         for (var group = 0; group < ends.Length; group++)
         {
-            // Each swap settles one digit. Sweeping, instead of following the displaced digit, keeps the swaps
-            // independent of each other.
+            // Each swap moves one digit into its group. Sweeping through the group, instead of following the displaced
+            // digit, keeps the swaps independent of each other.
             while (next[group] < ends[group])
             {
                 for (var from = next[group]; from < ends[group]; from++)
@@ -201,7 +203,7 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
 
             Sort(digits.AsSpan(run.Start..run.End), _positions.AsSpan(run.Start..run.End));
 
-            // Keys with equal digits form a run, which their next bytes sort.
+            // Queue each run of keys with equal digits, to be sorted by the following bytes.
             var start = run.Start;
             while (start < run.End)
             {
@@ -222,7 +224,7 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
     }
 
     /// <summary>
-    /// Also touches the next entries in a tight loop, in which the processor waits for their cache misses together.
+    /// Returns an entry. It also prefetches the next entries in a tight loop, so that their cache misses overlap.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private PackedEntry EntryAt(int index)

@@ -6,7 +6,7 @@ namespace Milena.Streams;
 /// <summary>The changelog position that a saved store corresponds to.</summary>
 /// <param name="TopicId">The changelog's topic id. A recreated topic with the same name has other records.</param>
 /// <param name="Offset">The store contains all changes below this offset.</param>
-/// <param name="At">A time at which the changelog ended there.</param>
+/// <param name="At">A time at which this offset was the changelog's end offset.</param>
 internal sealed record StoreCheckpoint(Guid TopicId, long Offset, DateTimeOffset At);
 
 /// <summary>
@@ -24,7 +24,7 @@ internal sealed class StateFolder(string directory, string applicationId)
 
     private readonly string _path = Path.Combine(directory, $"{FileNames.ToPortable(applicationId)}.state");
 
-    /// <summary>Those of the given stores that are saved, with their partitions.</summary>
+    /// <summary>Finds the saved partitions of the given stores.</summary>
     public IEnumerable<(string Store, int Partition)> FindSaved(IEnumerable<string> stores)
     {
         var storesByFolderName = new Dictionary<string, string>();
@@ -47,7 +47,7 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
     }
 
-    /// <exception cref="IOException">The disk fails, or has little space. Nothing is left then.</exception>
+    /// <exception cref="IOException">The disk has failed or is low on space. No partial files remain.</exception>
     public void Save(IPersistentStore store, int partition, StoreCheckpoint checkpoint)
     {
         var folder = Directory.CreateDirectory(CreateTemporaryPath()).FullName;
@@ -81,9 +81,9 @@ internal sealed class StateFolder(string directory, string applicationId)
     }
 
     /// <summary>Removes a store's saved state from the folder, and loads it if its position is usable.</summary>
-    /// <param name="isUsable">Decides by the position. The store is emptied only after that.</param>
+    /// <param name="isUsable">Checks the saved position. The store is cleared only if this returns true.</param>
     /// <returns>Null if the store was left unchanged.</returns>
-    /// <exception cref="Exception">The files are damaged. The store may hold a part of them.</exception>
+    /// <exception cref="Exception">The files are damaged. The store may be partly loaded.</exception>
     public async Task<StoreCheckpoint?> TakeAsync(
         IPersistentStore store, int partition, Func<StoreCheckpoint, Task<bool>> isUsable)
     {
@@ -146,7 +146,7 @@ internal sealed class StateFolder(string directory, string applicationId)
     public void DeleteAll() => FindRoots().ForEach(DeleteIfExists);
 
     /// <summary>
-    /// Finds a folder by its exact name. Where case is ignored, the path alone may lead to the folder of another name.
+    /// Finds a folder by its exact name. On a case-insensitive file system, the path alone could match another name.
     /// </summary>
     private static string? FindFolderByExactName(string parent, string name)
     {
@@ -177,7 +177,7 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
     }
 
-    /// <summary>Releases up to 0.4.0 put the names of applications and stores into paths as they are.</summary>
+    /// <summary>Finds the folder of releases up to 0.4.0, which did not escape application and store names.</summary>
     private string? FindLegacyRoot() => FindFolderByExactName(directory, $"{applicationId}.state");
 
     private List<string> FindRoots()

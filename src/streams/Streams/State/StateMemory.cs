@@ -11,28 +11,28 @@ internal sealed class StateMemory(IStateDisk? disk, long maxBytes, Action<long>?
     private int _waitingRestores;
     private volatile bool _hasOpenedDisk;
 
-    /// <summary>Whether stores have to write something to the disk.</summary>
+    /// <summary>Whether the budget is exceeded, so that stores must spill entries to the disk.</summary>
     public bool IsFull => Volatile.Read(ref _bytes) > maxBytes;
 
     public bool HasDisk => disk is not null;
 
     /// <summary>
-    /// Whether the state has outgrown the memory, and the disk keeps files. Opening those is faster than loading
-    /// entries.
+    /// Whether stores should be saved as disk files, which are faster to reopen than entries are to load. True if the
+    /// state has already spilled, and the disk keeps files across restarts.
     /// </summary>
     public bool SavesToDisk => _hasOpenedDisk && disk?.Folder is not null;
 
     /// <summary>The smallest amount of memory that is worth writing to disk.</summary>
     public long MinSpillBytes => maxBytes / 32;
 
-    /// <summary>Whether restores have yet to begin, which will need memory to sort in.</summary>
+    /// <summary>Whether any restore is waiting to start. It will need memory for sorting.</summary>
     public bool HasWaitingRestores => Volatile.Read(ref _waitingRestores) > 0;
 
     public void AddWaitingRestores(int count) => Interlocked.Add(ref _waitingRestores, count);
 
     public void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
-    /// <param name="savedPath">The files to continue with; null for an empty map.</param>
+    /// <param name="savedPath">The folder of a saved map to reopen; null for an empty map.</param>
     public IDiskMap OpenDisk(string name, string? savedPath = null)
     {
         _hasOpenedDisk = true;

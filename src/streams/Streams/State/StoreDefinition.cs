@@ -1,17 +1,17 @@
 namespace Milena.Streams;
 
-/// <summary>A state store as it was described. Each task makes one of its own.</summary>
+/// <summary>The definition of a state store. Each task creates its own store from it.</summary>
 internal abstract class StoreDefinition(string name)
 {
     public string Name => name;
 
-    /// <summary>The serde by whose bytes the keys are partitioned; null for a store that cannot be queried.</summary>
+    /// <summary>The key serde, used to find a key's partition; null for a store that cannot be queried.</summary>
     public object? Keys { get; init; }
 
     /// <summary>Whether the store has a changelog topic.</summary>
     public bool IsLogged { get; init; } = true;
 
-    /// <summary>Whether each instance of the application has all of it.</summary>
+    /// <summary>Whether each instance of the application has a full copy of the store.</summary>
     public bool IsGlobal { get; init; }
 
     /// <summary>How long entries are kept; null for ever.</summary>
@@ -20,10 +20,10 @@ internal abstract class StoreDefinition(string name)
     /// <summary>For a table with windows: how long after its end a window is closed.</summary>
     public TimeSpan? ClosesAfter { get; init; }
 
-    /// <summary>For the buffer of a table: whether its changes wait until their windows close.</summary>
+    /// <summary>For a suppression buffer: whether changes are held until their windows close.</summary>
     public bool AwaitsWindows { get; init; }
 
-    /// <summary>Whether its step gives a relation its watermark.</summary>
+    /// <summary>Whether the store belongs to the step that generates a relation's watermark.</summary>
     public bool HasWatermark { get; init; }
 
     /// <summary>Whether its step closes windows or expires entries as stream time advances.</summary>

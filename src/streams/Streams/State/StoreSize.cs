@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>The reserved memory of one store, for its one writer.</summary>
+/// <summary>Tracks the memory that one store has reserved. Only the store's writer may use it.</summary>
 /// <param name="reserve">As <see cref="StreamsOptions.ReserveMemory"/>.</param>
 internal sealed class StoreSize(Action<long> reserve)
 {

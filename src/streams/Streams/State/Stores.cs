@@ -53,7 +53,7 @@ internal static class Stores
         }
     }
 
-    /// <exception cref="ArgumentException">The options name a store of the application's own.</exception>
+    /// <exception cref="ArgumentException">The options specify a custom store.</exception>
     public static void ThrowIfOwnStore<TKey, TValue>(string name, Materialized<TKey, TValue>? options, string feature)
     {
         if (options?.OwnStore is not null)
@@ -64,7 +64,7 @@ internal static class Stores
         }
     }
 
-    /// <exception cref="ArgumentException">Windows would be gone before they are closed.</exception>
+    /// <exception cref="ArgumentException">The retention would delete windows before they close.</exception>
     public static StoreDefinition DefineWindowStore<TKey, TValue>(
         string name, Windows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options,
         EmitStrategy emit = EmitStrategy.OnWindowUpdate)
@@ -97,7 +97,7 @@ internal static class Stores
         };
     }
 
-    /// <summary>A version may be compacted away only when it is no part of the history any more.</summary>
+    /// <summary>Delays compaction by the history plus a day, so that it removes no version that is still needed.</summary>
     private static Dictionary<string, string> WithCompactionLag(
         IReadOnlyDictionary<string, string> settings, TimeSpan history)
     {

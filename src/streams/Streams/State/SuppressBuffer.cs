@@ -24,10 +24,10 @@ internal sealed class SuppressBuffer<TKey, TValue>(
 
     public long SizeBytes => entries.SizeBytes;
 
-    /// <summary>Null while the buffer has changes that its changelog lacks.</summary>
+    /// <summary>The saved format; null, which prevents saving, while there are unlogged changes.</summary>
     public string? Shape => _dirtyKeys.Count == 0 ? entries.GetType().Name : null;
 
-    /// <summary>The time of the entry that leaves next; null if none waits.</summary>
+    /// <summary>The time of the next entry to emit; null if the buffer is empty.</summary>
     public long? FirstTimeMs => entries.FirstTimeMs;
 
     /// <param name="timeMs">
@@ -51,7 +51,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         MarkDirty(keyBytes.Span);
     }
 
-    /// <summary>The entry that leaves next, and where its record came from.</summary>
+    /// <summary>Returns the next entry to emit, with the partition and offset of its source record.</summary>
     public (Record<TKey, Change<TValue>> Record, (TopicPartition Partition, long Offset)? Source) PeekFirst()
     {
         var (_, keyBytes, value) = entries.First ?? throw new InvalidOperationException("Nothing waits.");
@@ -73,7 +73,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     }
 
     /// <summary>The value that was last emitted for a key with a buffered update.</summary>
-    /// <returns>False if none waits.</returns>
+    /// <returns>False if the key has no buffered update.</returns>
     public bool TryGetPrior(TKey key, out Maybe<TValue> prior)
     {
         using var bytes = _keys.Write(key);

@@ -36,11 +36,12 @@ internal sealed class UnmatchedStore<TKey>(
 
     public string Name => name;
 
-    /// <summary>The latest time of both sides.</summary>
+    /// <summary>The highest timestamp that either side of the join has seen.</summary>
     public long LatestMs { get; set; } = -1;
 
     /// <summary>
-    /// No search for closed records is needed while records with this timestamp can still find a partner.
+    /// The timestamp that schedules the next search. <see cref="FindClosed"/> need not be called while a record with
+    /// this timestamp can still find a partner.
     /// </summary>
     public long NextMs { get; private set; } = long.MaxValue;
 
@@ -122,9 +123,10 @@ internal sealed class UnmatchedStore<TKey>(
     public void Close() => _entries.Close();
 
     /// <summary>
-    /// The time of the record that follows the oldest open records of both sides, or else of the last one. Any time
-    /// from the oldest open record on gives the same results; with this one they come at the same moment as in Kafka
-    /// Streams, and a record is examined only a few times.
+    /// Scans the records until it has seen an open record of each side, and returns the timestamp of the next record.
+    /// If the scan ends first, returns the last record's timestamp. Any time from the oldest open record on would give
+    /// the same join results. This choice emits them at the same moment as Kafka Streams does, and examines each record
+    /// only a few times.
     /// </summary>
     private static long FindNextSearchMs(IEnumerable<Waiting> entries, Func<Waiting, bool> isClosed)
     {

@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>The values of each key over time. Besides the latest, it knows those of its history.</summary>
+/// <summary>A key-value store that also keeps each key's earlier values, for the length of the history.</summary>
 internal sealed class VersionedStore<TKey, TValue>(
     string name,
     ByteMap latest,
@@ -96,7 +96,7 @@ internal sealed class VersionedStore<TKey, TValue>(
             stamped.Value, DateTimeOffset.FromUnixTimeMilliseconds(stamped.TimestampMs), until);
     }
 
-    /// <summary>Every version is written, as all are part of the history.</summary>
+    /// <summary>Bypasses the changelog's buffer, because the history needs every version, not only the last.</summary>
     private protected override void Log(
         Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result)
     {

@@ -1,24 +1,24 @@
 namespace Milena.Streams;
 
-/// <summary>What became of an entry that was put into a store.</summary>
+/// <summary>The result of putting an entry into a store.</summary>
 internal enum PutResult
 {
-    /// <summary>It is the key's value now.</summary>
+    /// <summary>The entry is now the key's latest value.</summary>
     Latest,
 
     /// <summary>The key has a later value, so the entry only becomes part of the history.</summary>
     Older,
 
-    /// <summary>It is older than the history, and left out.</summary>
+    /// <summary>The entry is older than the history, and was not stored.</summary>
     Refused,
 }
 
 /// <summary>
-/// Entries by key and the time from which they hold, for one writer and any number of readers. Each holds until the
-/// next one of its key.
+/// The versions of all keys, for one writer and any number of readers. A version is valid from its timestamp until the
+/// next version of its key.
 /// </summary>
-/// <param name="historyMs">How far back from the latest time of all keys it reaches.</param>
-/// <param name="growing">Keeps the versions where there is a disk; null to keep all in memory.</param>
+/// <param name="historyMs">How far the history reaches back from the highest timestamp of any key.</param>
+/// <param name="growing">A map that can spill the versions to disk; null to keep them all in memory.</param>
 internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersions>? growing = null)
 {
     private readonly Dictionary<byte[], KeyVersions> _inMemory = new(ByteKeys.Instance);
@@ -27,14 +27,14 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     private long _sweptMs = -1;
 
     /// <summary>
-    /// The entries that have to be put before the next sweep, so that reading all keys from the disk costs little for
-    /// each.
+    /// The number of puts that must happen before the next sweep. A sweep reads all keys from the disk, so this spreads
+    /// its cost over at least as many puts as there are keys.
     /// </summary>
     private long _putsBeforeSweep;
 
     private long HistoryStartMs => _latestMs - historyMs;
 
-    /// <param name="entry">Null says that the key has no value from then on.</param>
+    /// <param name="entry">Null for a tombstone.</param>
     /// <param name="isRestored">
     /// Whether the entry comes from the changelog. There, a key's latest value may be older than the history, and
     /// follow later timestamps of other keys.
@@ -49,8 +49,8 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
                 return PutResult.Refused;
             }
 
-            // Refused entries are in the changelog too, and the latest value follows them only if the task reached its
-            // next commit. So do not let them replace a known value.
+            // The changelog also contains refused entries. Each is followed by the key's latest value, but only if the
+            // task reached its next commit. So a restored entry from before the history must not replace a known value.
             if (isBeforeHistory && GetVersions(key) is { IsDoubtful: false })
             {
                 return PutResult.Refused;
@@ -75,8 +75,8 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     }
 
     /// <summary>
-    /// The entry that held at a time; null if there was none, or the time is before the history and a later one is
-    /// known.
+    /// Returns the entry that was valid at a time, or null if there was none. For a time before the history, only the
+    /// key's latest version can be returned.
     /// </summary>
     public byte[]? Find(ReadOnlySpan<byte> key, long atMs)
     {
@@ -99,8 +99,7 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     }
 
     /// <summary>
-    /// The entries that held between two times, both included, and within the history. Each has the time at which it
-    /// ended.
+    /// Returns the entries that were valid within both an inclusive time range and the history, each with its end time.
     /// </summary>
     public List<(byte[] Entry, long? UntilMs)> FindBetween(ReadOnlySpan<byte> key, long fromMs, long toMs)
     {
@@ -224,8 +223,8 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
 
         _sweptMs = _latestMs;
         _putsBeforeSweep = 0;
-        // Neither enumeration is disturbed by these changes.
-        foreach (var (key, versions) in growing?.Scan(null, null) ?? _inMemory)
+        // Both kinds of map allow the changes below while they are being enumerated.
+        foreach (var (key, versions) in growing?.Scan(from: null, to: null) ?? _inMemory)
         {
             var isTrimmed = versions.Trim(HistoryStartMs);
             var isExpiredTombstone = versions is [(var fromMs, null)] && fromMs < HistoryStartMs;

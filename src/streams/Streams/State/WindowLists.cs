@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>Windows of one key, the earliest first.</summary>
+/// <summary>Operations on the list of one key's windows, which is sorted by start time.</summary>
 internal static class WindowLists
 {
     extension(List<(long StartMs, byte[] Value)> windows)
@@ -37,7 +37,7 @@ internal static class WindowLists
             }
         }
 
-        /// <summary>Adds a value behind those that its time has already.</summary>
+        /// <summary>Inserts a value after all existing values with the same start time.</summary>
         public void AddWindow(long startMs, byte[] value) =>
             windows.Insert(windows.CountUntil(startMs), (startMs, value));
 
@@ -49,14 +49,14 @@ internal static class WindowLists
             }
         }
 
-        /// <summary>Those that begin between two times, both included.</summary>
+        /// <summary>Returns the windows that start within an inclusive time range.</summary>
         public List<(long StartMs, byte[] Value)> Between(long fromMs, long toMs)
         {
             var from = windows.CountUntil(fromMs - 1);
             return windows.GetRange(from, windows.CountUntil(toMs) - from);
         }
 
-        /// <summary>How many begin at that time or before.</summary>
+        /// <summary>Counts the windows that start at or before the given time.</summary>
         private int CountUntil(long startMs)
         {
             // A binary search that probes the last window first, because most records belong to it.

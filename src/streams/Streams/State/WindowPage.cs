@@ -48,7 +48,7 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
         value.CopyTo(destination[HeaderBytes..]);
     }
 
-    /// <summary>Adds the written windows that begin between two times, both included, to a list.</summary>
+    /// <summary>Parses serialized windows, and adds those that start within an inclusive range to a list.</summary>
     public static void ReadWindows(
         ReadOnlySpan<byte> bytes, long fromMs, long toMs, List<(long StartMs, byte[] Value)> windows)
     {
@@ -65,7 +65,7 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
         }
     }
 
-    /// <summary>Adds written windows, which may be in any order.</summary>
+    /// <summary>Adds serialized windows, which may be in any order.</summary>
     public void AddAll(ReadOnlySpan<byte> bytes)
     {
         ReadWindows(bytes, long.MinValue, long.MaxValue, Windows);
@@ -73,7 +73,8 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
     }
 
     /// <summary>
-    /// Removes the windows before a time once they are half of the page, since a removal shifts all others.
+    /// Removes the windows that start before a time. Waits until they make up half of the page, because each removal
+    /// shifts all remaining windows.
     /// </summary>
     public void Trim(long firstMs)
     {

@@ -4,7 +4,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>A value with its time for each key and window.</summary>
+/// <summary>Stores a value and its timestamp for each key and window.</summary>
 internal sealed class WindowStore<TKey, TValue>(
     string name, WindowEntries entries, TimeSpan size, ISerde<TKey> keys, ISerde<TValue> values, Changelog? changelog)
     : ExpiringStore(entries, changelog), IReadOnlyWindowStore<TKey, TValue>, IPersistentStore
@@ -12,7 +12,7 @@ internal sealed class WindowStore<TKey, TValue>(
     private const int TimeBytes = HeadroomBytes.Headroom;
 
     /// <summary>
-    /// The suffix of a changelog key: the window's beginning, and a number that is 0 where a window has one value.
+    /// The size of a changelog key's suffix: the window's start, and a sequence number that is always 0 in this store.
     /// </summary>
     private const int KeySuffixBytes = sizeof(long) + sizeof(int);
 
@@ -27,7 +27,7 @@ internal sealed class WindowStore<TKey, TValue>(
         return Entries.Get(bytes.Span, startMs) is { } found ? DecodeEntry(found) : default;
     }
 
-    /// <param name="value">None removes the window's value.</param>
+    /// <param name="value">A missing value removes the window.</param>
     public void Put(TKey key, long startMs, in Maybe<TValue> value, long timestampMs)
     {
         using var keyBytes = _keys.Write(key);

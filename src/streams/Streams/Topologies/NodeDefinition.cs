@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Streams;
 
-/// <summary>A step as it was described. Each task makes a <see cref="Node"/> of it.</summary>
+/// <summary>The definition of a step. Each task creates its own <see cref="Node"/> from it.</summary>
 internal abstract class NodeDefinition(string name)
 {
     public string Name => name;
@@ -30,7 +30,7 @@ internal sealed class GlobalTableDefinition(string name, Func<Node> create) : No
     public override Node Create(TopicNames names) => create();
 }
 
-/// <summary>The names of internal topics begin with the application's id, which a topology does not know yet.</summary>
+/// <summary>Resolves a topology's topic names. Internal topics get the application id as a prefix.</summary>
 internal sealed class TopicNames(string applicationId, IReadOnlySet<string> internalTopics)
 {
     /// <summary>
@@ -66,6 +66,8 @@ internal sealed class TopicNames(string applicationId, IReadOnlySet<string> inte
             letters.Where(letter => pattern.Options.HasFlag(letter.Option)).Select(letter => letter.Letter));
         // With IgnorePatternWhitespace, the pattern may end in a comment, which only a line break ends.
         var end = pattern.Options.HasFlag(RegexOptions.IgnorePatternWhitespace) ? "\n" : "";
+
+        // Exclude internal topics, then match the pattern anywhere in the name, with its options applied inline.
         return $"(?!{_internalTopicPattern})^.*?(?{options}:{pattern}{end})";
     }
 }
@@ -100,20 +102,20 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
 
     public Regex? Pattern => pattern;
 
-    /// <summary>Whether other streams of the same topics may begin here too.</summary>
+    /// <summary>Whether other streams that read the same topics may reuse this source.</summary>
     public bool IsShared { get; init; }
 
     /// <summary>Whether it fills a global table. Other sources may then read the same topic.</summary>
     public bool IsGlobal { get; init; }
 
-    /// <summary>Whether it reads a topic of the cluster.</summary>
+    /// <summary>Whether the source reads a topic, given the topic's full name in the cluster.</summary>
     public bool Reads(string topic, TopicNames names) =>
         pattern is null ? topics.Any(item => names.ResolveTopic(item) == topic) : names.Matches(pattern, topic);
 
-    /// <summary>Where an application begins that has committed nothing; null for what its options say.</summary>
+    /// <summary>Where to start if no offset is committed; null to use the application's option.</summary>
     public OffsetReset? OffsetReset { get; init; }
 
-    /// <summary>Whether a function gives records their times, in place of their timestamps.</summary>
+    /// <summary>Whether the source has a timestamp extractor, which overrides the records' own timestamps.</summary>
     public abstract bool ExtractsTimes { get; }
 
     public abstract PartitionQueue CreateQueue(

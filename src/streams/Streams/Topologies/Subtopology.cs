@@ -29,7 +29,7 @@ internal sealed record Subtopology(int Id, IReadOnlyList<NodeDefinition> Nodes, 
             while (waiting.TryPop(out var node))
             {
                 nodes.Add(node);
-                // Global stores are read from every subtopology, and connect none.
+                // Every subtopology can read a global store, so sharing one does not connect two steps.
                 var sharingStores = node.Stores
                     .Where(store => !topology.Stores[store].IsGlobal)
                     .SelectMany(store => nodesByStore[store]);

@@ -2,16 +2,17 @@ namespace Milena.Streams;
 
 /// <summary>A topic upstream of a window or join, which several tasks write at different speeds.</summary>
 /// <remarks>
-/// The records of an internal topic identify the task that wrote them. Those of other applications do not.
+/// Records of an internal topic identify their writing task in an <see cref="Origin"/> header. Records that other
+/// applications write do not.
 /// </remarks>
-/// <param name="Number">Tells it apart from the others of its topology.</param>
-/// <param name="Name">Without the application's id.</param>
-/// <param name="Sink">Null if other applications write it.</param>
-/// <param name="Feeds">The sources whose records reach it.</param>
+/// <param name="Number">The topic's index among the timed topics of its topology.</param>
+/// <param name="Name">The topic's name, without the application id prefix.</param>
+/// <param name="Sink">The step that writes the topic; null if other applications write it.</param>
+/// <param name="Feeds">The sources whose records reach the topic.</param>
 internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink, IReadOnlyList<SourceDefinition> Feeds)
 {
     /// <param name="external">
-    /// The topics whose writers are other applications, and are waited for; null for none.
+    /// The topics that other applications write, and that windows and joins should wait for; null for none.
     /// </param>
     public static IReadOnlyList<TimedTopic> FindAll(Topology topology, IEnumerable<string>? external = null)
     {
@@ -22,7 +23,7 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink,
             node => node.Stores.Any(store => topology.Stores[store].FollowsTime));
         var upstreamSteps = FindReachable(timeDrivenSteps, GetPredecessors);
 
-        // Stored records have the numbers of internal topics, so these come first.
+        // Number the internal topics first. Their numbers are stored in record headers, so they must stay the same.
         var topics = new List<TimedTopic>();
         foreach (var sink in internalSinks.Where(upstreamSteps.Contains))
         {

@@ -50,7 +50,7 @@ public sealed partial class Topology
         OffsetReset? offsetReset = null) =>
         AddSource(name, [], topics, keys, values, timestamps, offsetReset);
 
-    /// <summary>Adds a processor behind other steps.</summary>
+    /// <summary>Adds a processor that receives the records of the given parent steps.</summary>
     /// <param name="create">Creates one processor for each task.</param>
     /// <param name="parents">The names of sources and processors that give their records to it.</param>
     /// <returns>This topology.</returns>
@@ -102,7 +102,7 @@ public sealed partial class Topology
         return this;
     }
 
-    /// <summary>Adds a state store, which has a name.</summary>
+    /// <summary>Adds a state store. The store must have a name.</summary>
     /// <param name="processors">The names of the processors that use it.</param>
     /// <returns>This topology.</returns>
     /// <exception cref="StreamsException">The name is taken, or there is no such processor.</exception>

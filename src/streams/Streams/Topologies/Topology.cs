@@ -1,9 +1,9 @@
 namespace Milena.Streams;
 
 /// <summary>
-/// What an application does with its records: sources, steps, sinks, and the state stores that steps use.
+/// The processing graph of an application: sources, steps, sinks, and the state stores that the steps use.
 /// </summary>
-/// <remarks><see cref="StreamsBuilder"/> makes one of its operators. The methods here add processors by hand.</remarks>
+/// <remarks>Build one with <see cref="StreamsBuilder"/>, or add steps manually with the methods here.</remarks>
 public sealed partial class Topology
 {
     private readonly Dictionary<string, NodeDefinition> _nodes = [];
@@ -18,7 +18,7 @@ public sealed partial class Topology
     /// <summary>The repartition topics, each with its partition count if one was given.</summary>
     internal IReadOnlyDictionary<string, int?> InternalTopics => _internalTopics;
 
-    /// <summary>Names of sources whose topics must have as many partitions as each other.</summary>
+    /// <summary>Groups of source names. The topics of each group must have the same partition count.</summary>
     internal IReadOnlyList<IReadOnlySet<string>> Copartitioned => _copartitioned;
 
     /// <summary>Sources, steps and sinks, in the text form of Kafka Streams.</summary>
@@ -27,7 +27,7 @@ public sealed partial class Topology
     /// <summary>The same text as <see cref="Describe"/>.</summary>
     public override string ToString() => Describe();
 
-    /// <summary>Adds a source for a stream, or finds the one that gives the same records already.</summary>
+    /// <summary>Returns an existing shared source that is equivalent to the given one, or else adds it.</summary>
     internal NodeDefinition GetOrAddSharedSource<TKey, TValue>(SourceDefinition<TKey, TValue> source)
     {
         foreach (var existing in _nodes.Values.OfType<SourceDefinition<TKey, TValue>>())

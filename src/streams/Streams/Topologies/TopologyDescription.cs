@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Milena.Streams;
 
-/// <summary>Writes a topology as Kafka Streams does, for the tools that draw pictures of it.</summary>
+/// <summary>Formats a topology as text in the format of Kafka Streams, which visualization tools can read.</summary>
 internal static class TopologyDescription
 {
     public static string Describe(Topology topology)
@@ -15,13 +15,13 @@ internal static class TopologyDescription
             var globalNote = subtopology.IsGlobal ? " for global store (will not generate tasks)" : "";
             var heading = $"  Sub-topology: {subtopology.Id}{globalNote}\n";
             text.Append(heading);
-            var sizes = subtopology.Nodes.ToDictionary(node => node, _ => 0);
+            var subtreeSizes = subtopology.Nodes.ToDictionary(node => node, _ => 0);
             foreach (var node in subtopology.Nodes)
             {
-                CountInAncestors(node, sizes);
+                CountInAncestors(node, subtreeSizes);
             }
 
-            foreach (var node in subtopology.Nodes.OrderByDescending(node => sizes[node])
+            foreach (var node in subtopology.Nodes.OrderByDescending(node => subtreeSizes[node])
                 .ThenBy(node => node.Name, StringComparer.Ordinal))
             {
                 AppendNode(text, node);
@@ -36,7 +36,7 @@ internal static class TopologyDescription
         return text.ToString();
     }
 
-    /// <summary>Adds one to a step and to each of its ancestors, once for each path.</summary>
+    /// <summary>Increments the subtree size of a step and of each of its ancestors, once for each path.</summary>
     private static void CountInAncestors(NodeDefinition node, Dictionary<NodeDefinition, int> sizes)
     {
         sizes[node]++;
@@ -78,6 +78,7 @@ internal static class TopologyDescription
             (uint)Math.Max(MinBuckets, (int)(names.Count / LoadFactor) + 1));
         return names.OrderBy(name =>
         {
+            // Java's String.hashCode, followed by HashMap's mixing of the high bits into the low bits.
             var hash = name.Aggregate(0u, static (sum, character) => (31 * sum) + character);
             return (hash ^ (hash >> 16)) & (bucketCount - 1);
         });

@@ -3,7 +3,7 @@ namespace Milena.Streams;
 /// <summary>When a windowed table emits its results.</summary>
 public enum EmitStrategy
 {
-    /// <summary>With each record that a window takes.</summary>
+    /// <summary>Each time a record is added to a window.</summary>
     OnWindowUpdate,
 
     /// <summary>Once, when the window closes. Windows close as the timestamps of later records advance.</summary>

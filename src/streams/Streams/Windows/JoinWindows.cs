@@ -40,10 +40,10 @@ public sealed record JoinWindows
 
     internal long GraceMs => (long)Grace.TotalMilliseconds;
 
-    /// <summary>Partners that are at most so much earlier or later.</summary>
+    /// <summary>Joins records whose timestamps differ by at most <paramref name="difference"/>.</summary>
     public static JoinWindows Of(TimeSpan difference, TimeSpan grace = default) => new(difference, difference, grace);
 
-    /// <summary>Partners that are at most so much earlier, and at most so much later.</summary>
+    /// <summary>Joins records with separate limits for how much earlier and later the other record may be.</summary>
     public static JoinWindows Of(TimeSpan before, TimeSpan after, TimeSpan grace) => new(before, after, grace);
 
     /// <summary>

@@ -1,8 +1,8 @@
 namespace Milena.Streams;
 
 /// <summary>
-/// A window for each session: records of a key that follow each other closely. Both its beginning and its end are part
-/// of it.
+/// Groups the records of a key into sessions, which are separated by periods of inactivity. A session's start and end
+/// are both inclusive.
 /// </summary>
 public sealed record SessionWindows
 {

@@ -1,13 +1,13 @@
 namespace Milena.Streams;
 
 /// <summary>
-/// A window for each different set of records whose times differ by at most so much. Both its beginning and its end are
-/// part of it.
+/// Creates a window for each distinct set of records whose timestamps differ by at most <see cref="TimeDifference"/>.
+/// A window's start and end are both inclusive.
 /// </summary>
 public sealed record SlidingWindows : Windows
 {
     /// <summary>Describes sliding windows.</summary>
-    /// <param name="timeDifference">Between the first and the last record of a window, at most.</param>
+    /// <param name="timeDifference">The maximum time between the first and the last record of a window.</param>
     /// <param name="grace">How long after its end a window still takes late records.</param>
     /// <exception cref="ArgumentOutOfRangeException">A time is negative.</exception>
     public SlidingWindows(TimeSpan timeDifference, TimeSpan grace = default)

@@ -28,7 +28,7 @@ public sealed record Suppressed
                 nameof(buffer));
         }
 
-        return new Suppressed(null, buffer);
+        return new Suppressed(limit: null, buffer);
     }
 
     /// <summary>
@@ -42,18 +42,19 @@ public sealed record Suppressed
     }
 }
 
-/// <summary>How much a suppressed table holds back, and what becomes of more.</summary>
+/// <summary>The size limits of a suppression buffer, and what happens when they are exceeded.</summary>
 public sealed record BufferConfig
 {
-    /// <summary>Null for any number.</summary>
+    /// <summary>The maximum number of buffered records; null for no limit.</summary>
     public long? MaxRecords { get; init; }
 
-    /// <summary>Of keys, values and what is kept with them; null for any number.</summary>
+    /// <summary>The maximum size of the buffered keys, values and metadata; null for no limit.</summary>
     public long? MaxBytes { get; init; }
 
     /// <summary>
-    /// Null for <see cref="BufferFullStrategy.EmitEarly"/> with a time limit, and
-    /// <see cref="BufferFullStrategy.ShutDown"/> for windows.
+    /// What happens when a limit is exceeded. If null, suppression by time limit uses
+    /// <see cref="BufferFullStrategy.EmitEarly"/>, and suppression until window close uses
+    /// <see cref="BufferFullStrategy.ShutDown"/>.
     /// </summary>
     public BufferFullStrategy? WhenFull { get; init; }
 
@@ -66,7 +67,7 @@ public sealed record BufferConfig
     public IReadOnlyDictionary<string, string> TopicSettings { get; init; } = new Dictionary<string, string>();
 }
 
-/// <summary>What happens when a suppressed table would hold more back than it may.</summary>
+/// <summary>What happens when a suppression buffer exceeds its limits.</summary>
 public enum BufferFullStrategy
 {
     /// <summary>The oldest updates are emitted early.</summary>

@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>Windows of one size at regular times.</summary>
+/// <summary>Fixed-size windows that start at regular intervals.</summary>
 public sealed record TimeWindows : Windows
 {
     private TimeWindows(TimeSpan size, TimeSpan advance, TimeSpan grace)
@@ -23,7 +23,7 @@ public sealed record TimeWindows : Windows
 
     internal override TimeSpan MinRetention => Milliseconds.Sum(Size, Grace);
 
-    /// <summary>Windows one after the other.</summary>
+    /// <summary>Creates consecutive windows that do not overlap.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The size is below 1 ms, or the grace is negative.</exception>
     public static TimeWindows Tumbling(TimeSpan size, TimeSpan grace = default) => new(size, size, grace);
 
@@ -41,7 +41,7 @@ public sealed record TimeWindows : Windows
         return new WindowAggregate<TKey, TValue, TResult>(
             aggregation, size, Milliseconds.Of(Grace), advance, GetFirstStartMs);
 
-        // No window begins before 1970.
+        // The start of the earliest window that contains the time. No window starts before the Unix epoch.
         long GetFirstStartMs(long timeMs) => Math.Max(0, timeMs - size + advance) / advance * advance;
     }
 }

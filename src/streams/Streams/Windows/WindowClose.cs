@@ -1,6 +1,6 @@
 namespace Milena.Streams;
 
-/// <summary>Finds the windows that a table comes from.</summary>
+/// <summary>Searches upstream of a table to find out how long after their end its windows close.</summary>
 internal static class WindowClose
 {
     /// <returns>How long after their end the windows close; null if a path to the step has no windows.</returns>

@@ -4,7 +4,7 @@ using Milena.Client;
 
 namespace Milena.Streams;
 
-/// <summary>A span of time. Its end is no part of it, except for sliding windows and sessions.</summary>
+/// <summary>A time range. The end is exclusive, except for sliding windows and sessions.</summary>
 public readonly record struct Window
 {
     /// <summary>Creates a window. Both times are cut to whole milliseconds.</summary>
@@ -32,7 +32,7 @@ public readonly record struct Window
     /// <summary>The start and the end in ISO 8601.</summary>
     public override string ToString() => $"[{Start:O}, {End:O})";
 
-    /// <summary>Windows may reach beyond the last time that .NET knows.</summary>
+    /// <summary>Clamps the time, because a window may end after <see cref="DateTimeOffset.MaxValue"/>.</summary>
     private static DateTimeOffset ToClampedTime(long timeMs)
     {
         if (timeMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
@@ -47,13 +47,13 @@ public readonly record struct Window
 /// <summary>A key within a window.</summary>
 public readonly record struct Windowed<TKey>(TKey Key, Window Window) : IWindowed;
 
-/// <summary>Any key within a window.</summary>
+/// <summary>Gives access to the window of a <see cref="Windowed{TKey}"/> without knowing its key type.</summary>
 internal interface IWindowed
 {
     Window Window { get; }
 }
 
-/// <summary>Writes keys with windows, and can leave the window out.</summary>
+/// <summary>A serde for windowed keys that can also write just the key, without its window.</summary>
 internal interface IWindowedKeys<in TKey>
 {
     void WriteKey(TKey value, IBufferWriter<byte> destination);
@@ -63,7 +63,7 @@ internal interface IWindowedKeys<in TKey>
 /// Writes a key and the beginning of its window, as Kafka Streams does. The end follows from the size of the windows.
 /// </summary>
 /// <param name="size">
-/// The time difference for sliding windows; <see cref="TimeSpan.MaxValue"/> for unlimited ones.
+/// The window size. Pass the time difference for sliding windows, and <see cref="TimeSpan.MaxValue"/> for unlimited ones.
 /// </param>
 public sealed class TimeWindowedSerde<TKey>(ISerde<TKey> keys, TimeSpan size)
     : ISerde<Windowed<TKey>>, IWindowedKeys<Windowed<TKey>>

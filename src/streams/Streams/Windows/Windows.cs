@@ -1,7 +1,7 @@
 namespace Milena.Streams;
 
 /// <summary>
-/// How the records of a stream are divided by their times. Sessions, which follow from the records themselves, are
+/// Defines how records are grouped into windows by timestamp. For sessions, whose bounds depend on the records, use
 /// <see cref="SessionWindows"/>.
 /// </summary>
 public abstract record Windows
@@ -27,7 +27,7 @@ public abstract record Windows
 /// <summary>Arithmetic on milliseconds that saturates at the largest value instead of overflowing.</summary>
 internal static class Milliseconds
 {
-    /// <summary><see cref="TimeSpan.MaxValue"/> stands for ever.</summary>
+    /// <summary>Converts to milliseconds. <see cref="TimeSpan.MaxValue"/> becomes <see cref="long.MaxValue"/>.</summary>
     public static long Of(TimeSpan time) =>
         time == TimeSpan.MaxValue ? long.MaxValue : time.Ticks / TimeSpan.TicksPerMillisecond;
 
