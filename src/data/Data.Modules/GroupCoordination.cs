@@ -6,12 +6,13 @@ using Milena.Model;
 namespace Milena.Data.Modules;
 
 /// <summary>
-/// Connect and SQL share their work through consumer groups. Without a coordinator, a dead node's work stays RUNNING.
+/// Detects that a consumer group has no working coordinator. Connect and SQL distribute their work through groups, so
+/// without a coordinator, the work of a dead node is still reported as RUNNING.
 /// </summary>
 public static class GroupCoordination
 {
-    /// <summary>Says in a sentence why the members of a group cannot be confirmed. It sends no request.</summary>
-    /// <returns>Null if they can, and on a node without the broker role.</returns>
+    /// <summary>Returns a sentence that explains why a group's members cannot be confirmed. Sends no request.</summary>
+    /// <returns>Null if no problem is known, or if this node does not have the broker role.</returns>
     public static string? FindCoordinatorProblem(this NodeContext node, string group)
     {
         if (node.Broker is not { } broker)
@@ -19,7 +20,7 @@ public static class GroupCoordination
             return null;
         }
 
-        // The contact is not lost during an election, which every rolling restart causes.
+        // IsLost stays false during a quorum election, so a rolling restart does not trigger this.
         if (broker.Replicas.Contact.IsLost)
         {
             return "The node hears no leader of the metadata quorum.";

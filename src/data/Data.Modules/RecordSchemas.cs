@@ -12,7 +12,7 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
     {
         mayPassLater = false;
         var part = demand.OfKeys ? "key" : "value";
-        // The bytes that follow an id depend on the schema's format, which is not known yet.
+        // Read only the schema id, as for Avro. What follows the id depends on the format, which is not known yet.
         var isInHeader = SchemaFrame.TryRead(header, SchemaFormat.Avro, out var frame, out _);
         if (!isInHeader && !SchemaFrame.TryRead(data, SchemaFormat.Avro, out frame, out _))
         {
@@ -39,6 +39,7 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
         }
         catch (RegistryException e)
         {
+            // Code 0 means that the registry did not respond.
             mayPassLater = e.ErrorCode == 0;
             return $"The schema of the {part} cannot be used: {e.Message}";
         }
@@ -61,7 +62,7 @@ internal sealed class RecordSchemas(SchemasService schemas) : IRecordSchemas
         }
     }
 
-    /// <summary>Null where it depends on the schema's name, and the schema is not known.</summary>
+    /// <summary>Returns the subject that must have the schema; null if it is named after an unknown schema.</summary>
     private static string? FindRequiredSubject(
         SchemaRequirement requirement, LocalRegistry registry, SchemaFrame frame) => requirement.Strategy switch
         {

@@ -17,11 +17,11 @@ internal sealed class RegistryService(NodeContext node, SchemasService schemas)
     /// </summary>
     public override string? WorkTopic => RegistryOptions.DefaultTopic;
 
-    /// <summary>Null until it is loaded, and where it is switched off.</summary>
+    /// <summary>Null until the server has started, or if the registry is disabled.</summary>
     public RegistryServer? Server { get; private set; }
 
     /// <summary>
-    /// Does not wait until the registry has read its topic, which another node may lead: requests do.
+    /// Does not wait for the registry to read its topic, whose leader may be another node. Requests wait instead.
     /// </summary>
     protected override async Task StartServerAsync(IPEndPoint listen) =>
         Server = await RegistryServer.StartAsync(listen, schemas.Open(), Node.Logs, Node.Http.Security);

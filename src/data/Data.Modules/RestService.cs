@@ -28,8 +28,8 @@ internal sealed class RestService(NodeContext node, RestSettings settings, Schem
     }
 
     /// <summary>
-    /// Ends the consumer instances while coordinators still run. When all nodes stop at once, the last one would find
-    /// none later.
+    /// Closes the consumer instances while the group coordinators are still running. If all nodes stop at once, the
+    /// last node would otherwise find no coordinator.
     /// </summary>
     protected override Task DrainServerAsync() => _server?.EndInstancesAsync() ?? Task.CompletedTask;
 

@@ -23,16 +23,16 @@ public sealed record RestSettings(
         [AdvertisedKey, RateEnableKey, RateKey, InstanceTimeoutKey, ReadTimeoutKey, ReadBytesKey];
 
     /// <summary>
-    /// A name may lack "kafka.", as do the keys in the block <c>kafka</c> and those of the variables
-    /// <c>KAFKA_REST_*</c>.
+    /// Each setting is also accepted without the "kafka." prefix, because that is the form of the keys in the
+    /// <c>kafka</c> configuration block and of the <c>KAFKA_REST_*</c> environment variables.
     /// </summary>
     internal static IEnumerable<(string Alias, string Key)> Aliases =>
         AllKeys.SelectMany(key => new[] { (key, key), (key["kafka.".Length..], key) });
 
     /// <summary>A warning if a rate is set and not enabled; otherwise none.</summary>
-    internal static IEnumerable<string> GetUnusedSettingWarnings(Dictionary<string, string> own)
+    internal static IEnumerable<string> GetUnusedSettingWarnings(Dictionary<string, string> settings)
     {
-        if (own.ContainsKey(RateKey) && !own.ContainsKey(RateEnableKey))
+        if (settings.ContainsKey(RateKey) && !settings.ContainsKey(RateEnableKey))
         {
             return [$"{RateKey} has no effect without {RateEnableKey}=true."];
         }
@@ -41,21 +41,21 @@ public sealed record RestSettings(
     }
 
     /// <exception cref="StartupException">A value is invalid.</exception>
-    internal static RestSettings Read(Dictionary<string, string> own)
+    internal static RestSettings Read(Dictionary<string, string> settings)
     {
-        var rate = (int)own.Number(RateKey, DefaultRate, 1, int.MaxValue);
-        int? requestsPerSecond = own.Flag(RateEnableKey, false) ? rate : null;
-        var urlText = own.GetValueOrDefault(AdvertisedKey);
+        var rate = (int)settings.Number(RateKey, DefaultRate, min: 1, max: int.MaxValue);
+        int? requestsPerSecond = settings.Flag(RateEnableKey, @default: false) ? rate : null;
+        var urlText = settings.GetValueOrDefault(AdvertisedKey);
         var advertisedUrl = string.IsNullOrEmpty(urlText) ? null : ParseAdvertisedUrl(urlText);
         return new RestSettings(
             requestsPerSecond,
             advertisedUrl,
             ReadDuration(InstanceTimeoutKey, RestOptions.DefaultInstanceTimeoutMs),
             ReadDuration(ReadTimeoutKey, RestOptions.DefaultReadTimeoutMs),
-            own.Number(ReadBytesKey, RestOptions.DefaultMaxReadBytes, 1, 1 << 30));
+            settings.Number(ReadBytesKey, RestOptions.DefaultMaxReadBytes, min: 1, max: 1 << 30));
 
         TimeSpan ReadDuration(string key, int defaultMs) =>
-            TimeSpan.FromMilliseconds(own.Number(key, defaultMs, 1, int.MaxValue));
+            TimeSpan.FromMilliseconds(settings.Number(key, defaultMs, min: 1, max: int.MaxValue));
     }
 
     internal RestOptions ToOptions() => new()

@@ -4,7 +4,7 @@ using Milena.Scheduler;
 
 namespace Milena.Data.Modules;
 
-/// <summary>The schedules of the partitions that this broker leads.</summary>
+/// <summary>Writes the delayed-delivery metrics of the schedule partitions that this broker leads.</summary>
 internal sealed class SchedulerMetrics(SchedulerService scheduler) : IMetricsSource
 {
     public void Write(MetricsText text)

@@ -25,7 +25,7 @@ public sealed partial class SchedulerService : INodeService
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
 
-    /// <summary>Created at first use, so that other nodes do not load the scheduler.</summary>
+    /// <summary>Created on first use, so that nodes without schedule topics do not load the scheduler.</summary>
     private volatile ConcurrentDictionary<Leadership, PartitionScheduler>? _schedulers;
     private Task? _running;
 
@@ -67,13 +67,13 @@ public sealed partial class SchedulerService : INodeService
         return Task.CompletedTask;
     }
 
-    /// <summary>Schedulers end while the broker still serves them, so that they leave no transaction open.</summary>
+    /// <summary>Stops the schedulers while the broker still serves them, so that no transaction stays open.</summary>
     public async Task DrainAsync()
     {
         Task running;
         lock (_gate)
         {
-            // A task in this field also prevents a later start.
+            // Setting the field also keeps StartIfNeeded from starting the loop later.
             _running ??= Task.CompletedTask;
             running = _running;
         }
@@ -123,7 +123,10 @@ public sealed partial class SchedulerService : INodeService
         }
     }
 
-    /// <summary>The read-only copy of a mirror gets no scheduler: its source delivers, until the cutover.</summary>
+    /// <summary>
+    /// Finds the schedule partitions that this broker leads. Skips read-only mirror topics, because the source cluster
+    /// delivers their records until the cutover.
+    /// </summary>
     private HashSet<Leadership> FindLeaderships(MetadataImage image)
     {
         var leaderships = new HashSet<Leadership>();

@@ -4,7 +4,7 @@ using Milena.SchemaRegistry;
 
 namespace Milena.Data.Modules;
 
-/// <summary>The cluster's schemas, for the broker's validation and for the modules after this one.</summary>
+/// <summary>Provides the cluster's schemas to the broker's record validation and to modules added later.</summary>
 public sealed class SchemasModule : NodeModule
 {
     private const string SearchContexts = "milena.registry.search-contexts";
@@ -12,7 +12,7 @@ public sealed class SchemasModule : NodeModule
     public override IReadOnlyList<string> Keys => [SearchContexts];
 
     public override object ReadSettings(GivenSettings given) =>
-        new SchemasSettings(given.Own.Flag(SearchContexts, false));
+        new SchemasSettings(given.Own.Flag(SearchContexts, @default: false));
 
     public override IEnumerable<string> StateTopics(NodeConfiguration configuration) => [RegistryOptions.DefaultTopic];
 

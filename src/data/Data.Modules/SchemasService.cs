@@ -11,7 +11,7 @@ using Milena.Schemas.Serdes;
 namespace Milena.Data.Modules;
 
 /// <summary>
-/// The registries that mirrors copy schemas from. They are disposed after the registry that asks them.
+/// The remote registries from which mirrors copy schemas. They are disposed after the local registry, which uses them.
 /// </summary>
 /// <remarks>
 /// A node registers it as a <see cref="Lazy{T}"/>, because an implementation loads the registry's assembly.
@@ -22,7 +22,7 @@ public interface IRegistryMirrors : IDisposable
 }
 
 /// <summary>
-/// The schemas of the cluster, for the other services of this node. Nothing is read before one of them asks.
+/// Gives the other services of this node access to the cluster's schemas. The schemas are loaded on first use.
 /// </summary>
 public sealed class SchemasService(NodeContext node) : INodeService
 {
@@ -33,7 +33,8 @@ public sealed class SchemasService(NodeContext node) : INodeService
     private bool _isUsed;
 
     /// <summary>
-    /// The registry that a node without the broker role is asked to use; null where the node reads the topic itself.
+    /// The client of the remote registry that is configured for a node without the broker role. Null if the node reads
+    /// the schemas topic itself.
     /// </summary>
     private SchemaRegistryClient? _remote;
     private SchemaRegistryClient? _remoteCached;
@@ -54,7 +55,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
     }
 
     /// <summary>The registry for callers that need the latest version of a subject as it is now.</summary>
-    /// <param name="caller">Whose rights count; null for all rights.</param>
+    /// <param name="caller">The user whose permissions apply; null for unrestricted access.</param>
     public ISchemaRegistry Current(HttpCaller? caller = null) => _remote ?? GetLocalRegistry(caller);
 
     /// <summary>
@@ -71,8 +72,8 @@ public sealed class SchemasService(NodeContext node) : INodeService
     /// <inheritdoc cref="Current"/>
     internal ISchemaRegistry Revalidated(HttpCaller? caller = null) => _remoteRevalidated ?? GetLocalRegistry(caller);
 
-    /// <summary>The registry on the cluster's topic, which it begins to read with the first call.</summary>
-    /// <exception cref="RegistryException">The node stops.</exception>
+    /// <summary>Returns the local registry. The first call starts reading the cluster's schemas topic.</summary>
+    /// <exception cref="RegistryException">The node is stopping.</exception>
     public LocalRegistry Open()
     {
         // No lock on this path: it runs for every record of topics that validate schemas.
@@ -122,7 +123,7 @@ public sealed class SchemasService(NodeContext node) : INodeService
         return _isUsed ? DisposeRegistriesAsync() : Task.CompletedTask;
     }
 
-    /// <summary>A method of its own, so that the stop of an idle node loads no assembly.</summary>
+    /// <summary>A separate method, so that stopping a node that never used schemas loads no extra assembly.</summary>
     private async Task DisposeRegistriesAsync()
     {
         if (_registry is { } registry)

@@ -17,7 +17,7 @@ public sealed record RestOptions
     public TimeSpan CreationTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// After so long without a request a consumer instance ends (<c>consumer.instance.timeout.ms</c>).
+    /// How long a consumer instance may be idle before it is closed (<c>consumer.instance.timeout.ms</c>).
     /// </summary>
     public TimeSpan InstanceTimeout { get; init; } = TimeSpan.FromMilliseconds(DefaultInstanceTimeoutMs);
 
@@ -27,7 +27,7 @@ public sealed record RestOptions
     public int MaxInstances { get; init; } = 200;
 
     /// <summary>
-    /// How long an instance waits for records, where it was not created with a time of its own
+    /// How long a read waits for records, unless the consumer instance was created with its own timeout
     /// (<c>consumer.request.timeout.ms</c>).
     /// </summary>
     public TimeSpan ReadTimeout { get; init; } = TimeSpan.FromMilliseconds(DefaultReadTimeoutMs);
@@ -39,7 +39,7 @@ public sealed record RestOptions
     public long MaxReadBytes { get; init; } = DefaultMaxReadBytes;
 
     /// <summary>
-    /// Further requests within a second get status 429 (<c>rate.limit.permits.per.sec</c>). Null for no limit.
+    /// The rate limit; null for none. Requests beyond it get status 429 (<c>rate.limit.permits.per.sec</c>).
     /// </summary>
     public int? RequestsPerSecond { get; init; }
 

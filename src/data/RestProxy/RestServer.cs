@@ -9,7 +9,7 @@ using Milena.Security;
 
 namespace Milena.RestProxy;
 
-/// <summary>Any Kafka-compatible cluster over HTTP, with the paths and bodies of Confluent's REST proxy.</summary>
+/// <summary>Exposes a Kafka-compatible cluster over HTTP, with the API of Confluent's REST proxy.</summary>
 public sealed class RestServer : IAsyncDisposable
 {
     private readonly Upstream _upstream;
@@ -51,7 +51,7 @@ public sealed class RestServer : IAsyncDisposable
 
     /// <summary>Serves this cluster from now on. Called once.</summary>
     /// <param name="client">The cluster's client. The caller disposes it after the proxy.</param>
-    /// <param name="schemas">For records with a schema.</param>
+    /// <param name="schemas">The registry for formats that use schemas.</param>
     /// <param name="connect">
     /// Creates a client and a registry view with the rights of an authenticated user. The proxy disposes the client.
     /// Null if users do not log in.

@@ -4,15 +4,15 @@ namespace Milena.RestProxy;
 internal static class TopicCreation
 {
     /// <summary>
-    /// Whether the producer has the topic's metadata, which it drops when it learns of a deletion. If not, a lookup
-    /// begins.
+    /// Returns whether the producer has cached the topic's metadata, and starts a lookup if not. The cancelled token
+    /// keeps the call from waiting. The producer drops the metadata when it learns that the topic was deleted.
     /// </summary>
     public static bool IsKnown(Producer producer, string topic) =>
         producer.CountPartitionsAsync(topic, new CancellationToken(canceled: true)).IsCompletedSuccessfully;
 
     /// <returns>
-    /// False if the topic does not appear within <see cref="RestOptions.CreationTimeout"/>. A record that had already
-    /// been sent would be written once the topic appears, although its client got an error.
+    /// False if the topic does not appear within <see cref="RestOptions.CreationTimeout"/>. Callers wait here before
+    /// they send: a queued record would still be written once the topic appears, even after its client got an error.
     /// </returns>
     public static async Task<bool> TryWaitForTopicAsync(
         Producer producer, string topic, RestOptions options, CancellationToken cancellation)

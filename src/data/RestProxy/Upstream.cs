@@ -18,7 +18,7 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
 
     public RestOptions Options { get; } = options;
 
-    /// <summary>An inline handler awaits this before it sends its record.</summary>
+    /// <summary>Inline handlers await this before sending, so that concurrent requests share record batches.</summary>
     public SendRounds NextRound { get; } = new();
 
     /// <param name="connect">
@@ -29,9 +29,9 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         ISchemaRegistry schemas,
         Func<Requester, (MilenaClient Client, ISchemaRegistry Schemas)>? connect)
     {
-        var own = new Way(client, schemas, ownsClient: false);
-        var users = connect is null ? null : new PerRequester<Way>(ConnectAsUser, Options.Time);
-        _opened.SetResult((own, users));
+        var proxyClients = new Way(client, schemas, ownsClient: false);
+        var clientsByUser = connect is null ? null : new PerRequester<Way>(ConnectAsUser, Options.Time);
+        _opened.SetResult((proxyClients, clientsByUser));
 
         Way ConnectAsUser(Requester user)
         {
@@ -61,8 +61,8 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         (await GetCallerClientsAsync(context)).Producer;
 
     /// <summary>
-    /// The results of <see cref="GetProducerAsync"/> and <see cref="GetCodecsAsync"/>, once the proxy has served a
-    /// request.
+    /// The synchronous form of <see cref="GetProducerAsync"/> and <see cref="GetCodecsAsync"/>. The proxy must already
+    /// be open, which is certain once it has served a request.
     /// </summary>
     public (Producer Producer, RecordCodecs Codecs) GetProducerAndCodecs(HttpContext context)
     {
@@ -74,13 +74,13 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
     /// <returns>The client, and a handle to dispose when it is no longer needed, or null if there is none.</returns>
     public async ValueTask<(MilenaClient Client, IDisposable? Share)> RentClientAsync(HttpContext context)
     {
-        var (own, users) = await WaitUntilOpenAsync(context.RequestAborted);
-        if (users is null || context.Caller() is not { } caller)
+        var (proxyClients, clientsByUser) = await WaitUntilOpenAsync(context.RequestAborted);
+        if (clientsByUser is null || context.Caller() is not { } caller)
         {
-            return (own.Client, null);
+            return (proxyClients.Client, null);
         }
 
-        var share = users.Rent(caller.Requester);
+        var share = clientsByUser.Rent(caller.Requester);
         return (share.Value.Client, share);
     }
 
@@ -94,13 +94,13 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
             return;
         }
 
-        var (own, users) = await _opened.Task;
-        if (users is not null)
+        var (proxyClients, clientsByUser) = await _opened.Task;
+        if (clientsByUser is not null)
         {
-            await users.DisposeAsync();
+            await clientsByUser.DisposeAsync();
         }
 
-        await own.DisposeAsync();
+        await proxyClients.DisposeAsync();
     }
 
     private async ValueTask<Way> GetCallerClientsAsync(HttpContext context)
@@ -116,15 +116,15 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
             throw new InvalidOperationException("The proxy is not open.");
         }
 
-        var (own, users) = _opened.Task.Result;
-        if (users is null || context.Caller() is not { } caller)
+        var (proxyClients, clientsByUser) = _opened.Task.Result;
+        if (clientsByUser is null || context.Caller() is not { } caller)
         {
-            return own;
+            return proxyClients;
         }
 
         if (context.Features.Get<PerRequester<Way>.Share>() is not { } share)
         {
-            share = users.Rent(caller.Requester);
+            share = clientsByUser.Rent(caller.Requester);
             context.Features.Set(share);
             context.Response.RegisterForDispose(share);
         }
@@ -175,7 +175,8 @@ internal sealed class Upstream(RestOptions options) : IAsyncDisposable
         }
 
         /// <summary>
-        /// Requests share a producer, so a record that names a wrong partition must not hold up the others.
+        /// Creates a producer that fails at once for an unknown partition. Requests share the producer, so one record
+        /// with a wrong partition must not block the others.
         /// </summary>
         private static Lazy<Producer> CreateSharedProducer(MilenaClient client, ProducerOptions options) =>
             new(() => client.CreateProducer(options with { UnknownPartitionTimeout = TimeSpan.Zero }));

@@ -3,26 +3,27 @@ using Milena.Model;
 
 namespace Milena.Scheduler;
 
-/// <summary>How a transaction has ended.</summary>
+/// <summary>The outcome of a delivery transaction.</summary>
 /// <param name="Rejected">
 /// The schedules whose record or tombstone was rejected for its content. The transaction was then aborted.
 /// </param>
 internal sealed record DeliveryResult(bool IsCommitted, IReadOnlyList<(Schedule Schedule, string Reason)> Rejected);
 
 /// <summary>
-/// Moves schedules to their target in transactions. After a <see cref="ClientException"/>, the next call uses a new
-/// producer.
+/// Delivers scheduled records (schedules) to their target topic in transactions. After a
+/// <see cref="ClientException"/>, the next call uses a new producer.
 /// </summary>
 /// <remarks>
 /// <code>
 /// schedule partition:  … k=schedule … k=replacement? … [tombstones]
 ///                                 read up to here ─────┘
 /// </code>
-/// A transaction writes the tombstones first, and then reads all records before them. If one of these has replaced,
-/// cancelled or delivered one of its schedules, it aborts, and neither readers nor compaction regard its tombstones.
-/// Otherwise it writes the target and commits. So a tombstone only ever erases the schedule that was delivered, and a
-/// record that comes later is a new schedule.
+/// A transaction first claims its schedules by writing their tombstones. It then reads all records before those
+/// tombstones. If any of those records has replaced, cancelled or delivered one of the schedules, the transaction aborts,
+/// and both readers and compaction ignore its tombstones. Otherwise it writes to the target topic and commits. So a
+/// tombstone only ever deletes the schedule that was delivered, and a later record with the same key is a new schedule.
 /// </remarks>
+/// <param name="findObstacle">Returns the reason why nothing may be delivered now; null if there is none.</param>
 internal sealed class Delivery(MilenaClient client, SchedulePartition partition, Func<string?> findObstacle)
     : IAsyncDisposable
 {
@@ -93,7 +94,7 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
             return claimFailure;
         }
 
-        // The claim can wait long behind a user's transaction, and delivery may be paused meanwhile.
+        // Claiming can be blocked for a long time by a user's open transaction. Delivery may have been paused since.
         if (findObstacle() is not null)
         {
             return Aborted;
@@ -102,8 +103,8 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         return await SendToTargetAsync(producer, schedules, cancellation);
     }
 
-    /// <summary>Writes the tombstones.</summary>
-    /// <returns>Null if each of them directly follows its schedule among the committed records of its key.</returns>
+    /// <summary>Writes the schedules' tombstones, and checks that no schedule changed before its tombstone.</summary>
+    /// <returns>Null if all schedules were claimed; otherwise the result with which the transaction aborts.</returns>
     private async Task<DeliveryResult?> ClaimSchedulesAsync(
         Producer producer, List<Schedule> schedules, ScheduleReader reader, CancellationToken cancellation)
     {
@@ -123,7 +124,8 @@ internal sealed class Delivery(MilenaClient client, SchedulePartition partition,
         var lastOffset = tombstones[^1].Offset;
         if (firstOffset < 0 || lastOffset - firstOffset != tombstones.Length - 1)
         {
-            // Other records lie between the tombstones, where this open transaction hides them from the reader.
+            // Other records may lie between the tombstones. The reader cannot check them, because it cannot read past
+            // the start of this open transaction.
             return Aborted;
         }
 

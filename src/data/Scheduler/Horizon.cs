@@ -6,11 +6,11 @@ namespace Milena.Scheduler;
 /// <summary>
 /// Filters a partition's changes down to the schedules that are due by <c>endMs</c>, and their removals.
 /// </summary>
-/// <remarks>An index of only these is small, and quick to build.</remarks>
+/// <remarks>An index of only these schedules is small and quick to build.</remarks>
 internal sealed class Horizon(long endMs)
 {
     /// <summary>
-    /// A Bloom filter with one hash, of the keys that were emitted. A collision only emits a needless removal.
+    /// A single-hash Bloom filter of the keys that have passed the filter. A collision only causes a needless removal.
     /// </summary>
     private readonly BitArray _mayHaveKey = new(1 << 21);
 
@@ -26,7 +26,7 @@ internal sealed class Horizon(long endMs)
             }
             else if (_mayHaveKey[bit])
             {
-                // A replacement for a later time counts as a cancel.
+                // The schedule was removed, or moved beyond the horizon. Either way, it leaves this index.
                 yield return (key, null);
             }
         }

@@ -10,9 +10,10 @@ namespace Milena.Scheduler;
 public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, string Target)
 {
     /// <summary>
-    /// A client follows a topic's name. The records of a new topic with that name may be authorized for another target.
+    /// Checks that the schedule topic has not been deleted and recreated. The client finds topics by name, and the
+    /// records of a recreated topic may have been authorized for a different target.
     /// </summary>
-    /// <exception cref="TopicReplacedException">The client uses another topic under the name.</exception>
+    /// <exception cref="TopicReplacedException">The topic's name now belongs to a different topic id.</exception>
     internal void ThrowIfReplaced(MilenaClient client)
     {
         if (client.Cluster.View.Topics.TryGetValue(Source.Topic, out var topic) && topic.Id != TopicId)
@@ -22,17 +23,18 @@ public sealed record SchedulePartition(TopicPartition Source, Guid TopicId, stri
     }
 }
 
-/// <param name="Pending">The schedules that are neither delivered nor cancelled.</param>
-/// <param name="Overdue">Those of them that are more than a second late, or that were rejected.</param>
-/// <param name="Lateness">How long the earliest of them has been due; zero if none is.</param>
-/// <param name="Delivered">Counted since this scheduler started.</param>
+/// <summary>The delivery status of one schedule partition.</summary>
+/// <param name="Pending">The number of schedules that are neither delivered nor cancelled.</param>
+/// <param name="Overdue">The number of pending schedules that are more than a second late, or were rejected.</param>
+/// <param name="Lateness">How long the earliest pending schedule has been due; zero if none is due.</param>
+/// <param name="Delivered">The number of schedules delivered since this scheduler started.</param>
 /// <param name="Problem">Why schedules are not delivered; null if no reason is known.</param>
 public sealed record ScheduleStatus(
     TopicPartition Partition, long Pending, long Overdue, TimeSpan Lateness, long Delivered, string? Problem)
 {
     /// <summary>
-    /// How long deliveries have been held up, or the index has been missing. Unlike <see cref="Lateness"/>, it stays
-    /// short while records are delivered that were written for a time in the past.
+    /// How long delivery has been blocked, or the index has been unavailable. Unlike <see cref="Lateness"/>, it stays
+    /// short while the scheduler works through records that were scheduled for a time in the past.
     /// </summary>
     public TimeSpan Stall { get; init; }
 }
@@ -46,7 +48,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private const int MaxBatchRecords = 2000;
     private const long OverdueAfterMs = 1000;
 
-    /// <summary>Bounds the rate of small transactions.</summary>
+    /// <summary>The minimum time between transactions, which limits the rate of small ones.</summary>
     private const long MinIntervalMs = 10;
 
     /// <summary>
@@ -57,19 +59,22 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private const long MinRetryMs = 1000;
     private const long MaxRetryMs = 60_000;
 
-    /// <summary>The whole index of a partition with fewer offsets is built in under a second.</summary>
+    /// <summary>
+    /// From this end offset on, a small temporary index serves deliveries while the full index is built. Below it, the
+    /// full index is built in under a second.
+    /// </summary>
     internal const long LargeEndOffset = 20_000;
 
-    /// <summary>How long deliveries can continue while the whole index is built.</summary>
+    /// <summary>How far ahead the temporary index reaches, and therefore how long it can serve deliveries.</summary>
     private const long HorizonMs = 600_000;
 
-    /// <summary>One step of a scrub takes about a millisecond.</summary>
+    /// <summary>The rows that one step of a scrub (the index's integrity check) reads, in about a millisecond.</summary>
     private const int ScrubStepRows = 2000;
 
     private static readonly TimeSpan ScrubPause = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// How long a scheduler that is disposed tries to abort its transaction. Its successor aborts it otherwise.
+    /// How long disposal tries to abort the open transaction. If that fails, the partition's next scheduler aborts it.
     /// </summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
@@ -90,14 +95,15 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private long _delivered;
 
     /// <summary>
-    /// The last timestamp at which a delivery was committed, nothing was overdue, or only an obstacle held it back.
+    /// When the scheduler last made progress: it committed a delivery, found nothing overdue, or was blocked only by an
+    /// external reason (an obstacle), such as paused delivery.
     /// </summary>
     private long _progressAt;
     private int _batchSize = MaxBatchRecords;
     private bool _readsRetriesFirst;
 
     /// <param name="connect">Creates a client with the given options. The scheduler disposes it.</param>
-    /// <param name="options">The base of those options, with the clock that decides what is due.</param>
+    /// <param name="options">The base options for the client. Their clock decides when schedules are due.</param>
     /// <param name="folder">Where the index is kept.</param>
     /// <param name="findObstacle">
     /// Says why nothing may be delivered now, or returns null. It is called often, and from any thread.
@@ -118,7 +124,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             // A transaction that follows another closely is rejected until the markers are written, which takes a few
             // milliseconds.
             RetryBackoff = TimeSpan.FromMilliseconds(2),
-            // A broker that hangs is replaced within seconds, and all due records wait meanwhile.
+            // Time out early: a hung broker is replaced within seconds, and all due records wait for this request.
             RequestTimeout = TimeSpan.FromSeconds(5),
             CallTimeout = TimeSpan.FromSeconds(15),
             // The target may get more partitions.
@@ -172,7 +178,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             return CreateStatusWithoutCounts(e.Message, sinceProgress);
         }
 
-        // Deliveries from a small index are progress, but must not hide that the whole one fails again and again.
+        // Deliveries from the temporary index count as progress. Report the outage's duration instead, so that they do
+        // not hide repeated failures of the full index.
         if (_outage is { } outage)
         {
             return CreateStatusWithoutCounts(outage.Reason, _options.Time.GetElapsedTime(outage.Since));
@@ -243,8 +250,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
         async Task LoadFullIndexAsync()
         {
-            // The second read takes what was written during the first, so that little is left when the deliveries
-            // change over.
+            // Read twice. The second read catches up on records written during the first, so that few remain when
+            // delivery switches to the full index.
             await fullReader.ReadToEndAsync(loadCancellation.Token);
             await fullReader.ReadToEndAsync(loadCancellation.Token);
         }
@@ -340,7 +347,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         catch (ClientException e)
             when (e is not (TopicReplacedException or OffsetLostException or UnreadableRecordException))
         {
-            // The transaction may have been committed. The next one would then find its tombstones, and abort.
+            // The transaction may have committed anyway. Retrying is safe: the retry would see its tombstones and abort.
             RecordFailure(e, TimeSpan.FromMilliseconds(MinRetryMs));
             return MinRetryMs;
         }
@@ -348,6 +355,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         _failure = null;
         if (result.IsCommitted)
         {
+            // A null schedule removes the key from the index.
             index.Add(schedules.Select(schedule => (schedule.Key, (Schedule?)null)));
             index.Merge();
             MarkProgress();
@@ -369,7 +377,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     }
 
     /// <summary>
-    /// Alternates between retries and first attempts, so that rejected schedules neither abort nor starve the others.
+    /// Alternates between batches of retries and batches of first attempts. That way, rejected schedules neither abort
+    /// the transactions of other schedules nor starve them.
     /// </summary>
     private List<Schedule> ReadBatch(ScheduleIndex index)
     {

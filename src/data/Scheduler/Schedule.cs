@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Scheduler;
 
 /// <summary>A record of a schedule topic that waits for its delivery.</summary>
-/// <param name="Offset">Tells it from other schedules with its key.</param>
-/// <param name="Headers">All headers of the record, also those that are not delivered.</param>
+/// <param name="Offset">The record's offset, which distinguishes it from other schedules with the same key.</param>
+/// <param name="Headers">All headers of the record, including the scheduling headers, which are not delivered.</param>
 internal sealed record Schedule(
     long Offset, byte[] Key, long DueMs, byte[] Value, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)
 {
@@ -19,7 +19,7 @@ internal sealed record Schedule(
                 header => header.Key is not (Schedules.AtHeader or Schedules.AfterHeader or Schedules.KeyHeader)),
         ];
 
-    /// <returns>Null for a tombstone, and for a record without a valid time, which only a mirror can bring.</returns>
+    /// <returns>Null for a tombstone or a record without a valid due time. Only mirrors can write the latter.</returns>
     public static Schedule? FromRecord(ConsumedRecord<byte[], byte[]> record)
     {
         if (record is not { Key: { } key, Value: { } value }

@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Scheduler;
 
 /// <summary>
-/// Applies the committed records of a schedule partition to its index, from the beginning on, and only while it is
-/// called.
+/// Reads the committed records of a schedule partition, from the beginning, into its index. The index changes only
+/// during calls to this class, never in the background.
 /// </summary>
 internal sealed partial class ScheduleReader : IAsyncDisposable
 {
@@ -53,7 +53,7 @@ internal sealed partial class ScheduleReader : IAsyncDisposable
         Index.Merge();
     }
 
-    /// <summary>Applies all records below an offset. That waits for the transactions that are open there.</summary>
+    /// <summary>Applies all records below an offset, waiting for any open transactions in that range.</summary>
     public async Task ReadUpToAsync(long offset, CancellationToken cancellation)
     {
         var cancelled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -62,7 +62,7 @@ internal sealed class SqliteFile : IDisposable
         return rows.GetInt64(0);
     }
 
-    /// <summary>Prepares each statement once.</summary>
+    /// <summary>Binds the values and returns the rows. Prepared statements are cached by their SQL text.</summary>
     public Rows Query(string sql, params ReadOnlySpan<object> values)
     {
         if (!_statements.TryGetValue(sql, out var statement))
@@ -123,7 +123,7 @@ internal sealed class SqliteFile : IDisposable
 
         public byte[] GetBytes(int column) => raw.sqlite3_column_blob(statement, column).ToArray();
 
-        /// <remarks>A reset only repeats the error that <see cref="Read"/> has thrown.</remarks>
+        /// <remarks>The result is ignored, because it only repeats an error that <see cref="Read"/> has thrown.</remarks>
         public void Dispose() => _ = raw.sqlite3_reset(statement);
     }
 }

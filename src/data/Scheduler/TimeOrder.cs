@@ -1,6 +1,6 @@
 namespace Milena.Scheduler;
 
-/// <summary>A schedule's place in the order of deliveries.</summary>
+/// <summary>The sort key of a schedule, which determines the order of delivery.</summary>
 /// <param name="RetryMs">When a postponed schedule is tried again; 0 for all others.</param>
 internal readonly record struct Slot(long RetryMs, long DueMs, long Offset)
 {
@@ -14,8 +14,8 @@ internal readonly record struct Slot(long RetryMs, long DueMs, long Offset)
 /// <summary>Changes the table <c>by_time</c>, and keeps a checksum of it in memory.</summary>
 /// <remarks>
 /// Corruption that removes a row of this table, or moves it to a later time, would hide a schedule from all queries.
-/// To detect it, a scrub reads the table in steps, between the changes. The checksum is a sum of row hashes, and the
-/// scrub subtracts each row that it reads from the sum of the unscrubbed rows. That sum must be zero at the end.
+/// A scrub detects this by reading the whole table in small steps, interleaved with changes. The checksum is the sum of
+/// all row hashes. A scrub starts with that sum and subtracts the hash of each row that it reads, so it must end at zero.
 /// </remarks>
 internal sealed class TimeOrder(SqliteFile file)
 {

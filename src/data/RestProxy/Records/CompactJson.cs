@@ -38,6 +38,7 @@ internal static class CompactJson
                 continue;
             }
 
+            // Outside of strings, all bytes up to the space character are white space.
             if (next > ' ')
             {
                 output[length++] = next;
@@ -116,6 +117,7 @@ internal static class CompactJson
             return 2;
         }
 
+        // Other control characters (below 0x20) need the six-byte form \u00XX.
         "u00"u8.CopyTo(output[1..]);
         output[4] = (byte)"01"[character >> 4];
         output[5] = (byte)"0123456789ABCDEF"[character & 0xF];

@@ -3,10 +3,12 @@ using Milena.Schemas;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>The errors about keys, values and their schemas, with Confluent's numbers.</summary>
+/// <summary>Creates errors about keys, values and their schemas, with the codes of Confluent's REST proxy.</summary>
 internal static class DataErrors
 {
     private const int Forbidden = 40301;
+    private const int RegistryDidNotRespond = 0;
+    private const int RegistryInvalidSchema = 42201;
 
     private const int MaxHttpStatus = 999;
 
@@ -31,15 +33,15 @@ internal static class DataErrors
     public static RejectedException FromRegistryError(KeyOrValue part, RegistryException cause) =>
         cause.ErrorCode switch
         {
-            // The registry did not respond. The request itself is not at fault.
-            0 => new(
+            // The request itself is not at fault.
+            RegistryDidNotRespond => new(
                 40801, $"Schema registration or lookup failed for the {GetPartName(part)}: {cause.Message}", cause),
             StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or Forbidden =>
                 new(Forbidden, cause.Message, cause),
             // The registry is busy or short of memory. A client would take status 422 for a bad record, and drop it.
             StatusCodes.Status429TooManyRequests or StatusCodes.Status503ServiceUnavailable =>
                 new(cause.ErrorCode, cause.Message, cause),
-            42201 => InvalidSchema(part, cause.Message, cause),
+            RegistryInvalidSchema => InvalidSchema(part, cause.Message, cause),
             _ => new(
                 42207,
                 $"Error serializing message. The schema registry refuses the schema of the {GetPartName(part)}: {cause.Message}",
@@ -52,10 +54,10 @@ internal static class DataErrors
 
     /// <summary>Whether the error is temporary, so that the same request may succeed later.</summary>
     public static bool IsTransient(RegistryException error) => GetHttpStatus(error)
-        is 0 or StatusCodes.Status408RequestTimeout or StatusCodes.Status429TooManyRequests
+        is RegistryDidNotRespond or StatusCodes.Status408RequestTimeout or StatusCodes.Status429TooManyRequests
             or >= StatusCodes.Status500InternalServerError;
 
-    /// <summary>A code is an HTTP status, with or without two more digits.</summary>
+    /// <summary>An error code is an HTTP status, optionally followed by two digits, as in 40301.</summary>
     private static int GetHttpStatus(RegistryException error) =>
         error.ErrorCode > MaxHttpStatus ? error.ErrorCode / 100 : error.ErrorCode;
 

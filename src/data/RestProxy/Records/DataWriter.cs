@@ -6,7 +6,7 @@ using Milena.Schemas.Rules;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>Turns JSON into the keys or the values of one format and schema. Safe for several threads.</summary>
+/// <summary>Converts JSON to serialized keys or values of one format and schema. Thread-safe.</summary>
 internal sealed class DataWriter
 {
     private readonly KeyOrValue _part;
@@ -46,7 +46,7 @@ internal sealed class DataWriter
     /// <summary>Appends the bytes of a key or value.</summary>
     /// <returns>False for a JSON null, which means no key, or a tombstone value. Nothing is appended then.</returns>
     /// <exception cref="RejectedException">
-    /// The JSON does not fit. What was appended until then is incomplete.
+    /// The JSON does not match the format or schema. The destination may contain partial output.
     /// </exception>
     public bool Write(JsonElement json, IBufferWriter<byte> destination)
     {

@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.RestProxy.Records;
 
-/// <summary>What the keys and values of records are, and how JSON shows them.</summary>
+/// <summary>The format of record keys and values, which determines how they are represented in JSON.</summary>
 internal enum EmbeddedFormat
 {
     /// <summary>Any bytes, as a string in base64.</summary>

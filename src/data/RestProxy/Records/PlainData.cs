@@ -13,10 +13,11 @@ internal static class PlainData
 {
     private const int MaxDepth = 500;
 
-    /// <exception cref="FormatException">The JSON is no string in base64.</exception>
+    /// <exception cref="FormatException">The JSON is not a base64 string.</exception>
     public static void WriteBinary(JsonElement json, IBufferWriter<byte> destination)
     {
         var text = GetUtf8String(json, "bytes, as a string in base64");
+        // Adding 3 leaves room for a last block without padding.
         var span = destination.GetSpan(Base64.GetMaxDecodedFromUtf8Length(text.Length + 3));
         var status = Base64.DecodeFromUtf8(text, span, out var read, out var written);
         if (status != OperationStatus.Done && text.Length - read is 2 or 3 && !text[read..].Contains((byte)'='))
@@ -36,7 +37,7 @@ internal static class PlainData
         destination.Advance(written);
     }
 
-    /// <exception cref="FormatException">The JSON is no string.</exception>
+    /// <exception cref="FormatException">The JSON is not a string.</exception>
     public static void WriteString(JsonElement json, IBufferWriter<byte> destination) =>
         destination.Write(GetUtf8String(json, "a string"));
 
@@ -53,7 +54,7 @@ internal static class PlainData
         }
     }
 
-    /// <exception cref="FormatException">The data is no JSON.</exception>
+    /// <exception cref="FormatException">The data is not valid JSON.</exception>
     public static void ReadJson(ReadOnlySpan<byte> data, Utf8JsonWriter json)
     {
         data = RecordJson.Trim(data);

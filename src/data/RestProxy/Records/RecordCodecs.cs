@@ -4,12 +4,12 @@ using Milena.Schemas;
 namespace Milena.RestProxy.Records;
 
 /// <summary>
-/// Turns the JSON of requests into the keys and values of records, and back. Safe for several threads.
+/// Converts the JSON of requests to record keys and values, and back. Thread-safe.
 /// </summary>
-/// <remarks>A schema's writer is created once and cached, so later records need no wait.</remarks>
+/// <remarks>Writers are cached for each schema, so that later records do not wait for the registry.</remarks>
 internal sealed class RecordCodecs(ISchemaRegistry registry)
 {
-    /// <summary>The cache's capacity. An entry costs the length of its schema text plus a thousand.</summary>
+    /// <summary>The cache's capacity. An entry costs its schema text's length plus <see cref="EntrySize"/>.</summary>
     private const long CacheSize = 16 << 20;
 
     private const long EntrySize = 1000;
@@ -27,8 +27,8 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     /// <summary>
     /// Finds the writer for the format and schema of a request, and registers the schema if necessary.
     /// </summary>
-    /// <param name="topic">Names the subject if the request does not.</param>
-    /// <exception cref="RejectedException">The schema is invalid, or the registry does not know or take it.</exception>
+    /// <param name="topic">Used to derive the subject if the request names none.</param>
+    /// <exception cref="RejectedException">The schema is invalid, unknown, or rejected by the registry.</exception>
     public ValueTask<DataWriter> FindWriterAsync(
         string topic, KeyOrValue part, SchemaChoice choice, CancellationToken cancellation = default)
     {
@@ -173,7 +173,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         var usesTopicName = choice.Strategy == SubjectNameStrategy.TopicName;
         if (choice.Id is { } id)
         {
-            var knownSubject = usesTopicName ? choice.ResolveSubject(topic, part, null) : choice.Subject;
+            var knownSubject = usesTopicName ? choice.ResolveSubject(topic, part, schema: null) : choice.Subject;
             var found = await registry.GetAsync(id, knownSubject, cancellation);
             return found with { Subject = found.Subject ?? choice.ResolveSubject(topic, part, found.Schema) };
         }
@@ -181,7 +181,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
         if (choice.Text is not { } text)
         {
             return await registry.GetVersionAsync(
-                choice.ResolveSubject(topic, part, null), choice.Version, cancellation);
+                choice.ResolveSubject(topic, part, schema: null), choice.Version, cancellation);
         }
 
         if (choice.Format is not { } embeddedFormat)
@@ -218,6 +218,7 @@ internal sealed class RecordCodecs(ISchemaRegistry registry)
     {
         var headerName = part == KeyOrValue.Key ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
         var header = FindLastHeader(headers, headerName);
+        // The format is unknown until the schema is fetched, so first read only the schema id, as for Avro.
         if (!SchemaFrame.TryRead(header ?? data, SchemaFormat.Avro, out var frame, out var length))
         {
             throw DataErrors.Unreadable(

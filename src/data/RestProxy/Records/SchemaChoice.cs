@@ -3,11 +3,11 @@ using Milena.Schemas;
 namespace Milena.RestProxy.Records;
 
 /// <summary>
-/// What a request says about the format and the schema of keys or values. Equal choices have the same writer.
+/// The format and schema that a request specifies for its keys or values. Equal choices share one writer.
 /// </summary>
 /// <remarks>
-/// At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is given. Without any, a format with
-/// schemas takes the newest of the subject.
+/// At most one of <see cref="Id"/>, <see cref="Version"/> and <see cref="Text"/> is set. If none is, a format that needs
+/// a schema uses the subject's latest version.
 /// </remarks>
 internal readonly record struct SchemaChoice
 {

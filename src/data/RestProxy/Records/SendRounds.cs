@@ -6,9 +6,10 @@ namespace Milena.RestProxy.Records;
 /// An awaitable that groups concurrent requests into rounds, so that their records share batches. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A producer without linger sends a record before the next request is read, and a batch costs more than a request.
-/// A round is queued behind the thread pool's pending work, and then resumes its requests one after the other.
-/// On an idle node that adds no delay. Each open request waits at most once, which bounds the size of a round.
+/// Otherwise, a producer without linger would send each record in its own batch, before the next request is read, and
+/// a batch costs more than an HTTP request. A round is one thread pool work item. It is queued behind the pending work,
+/// and then resumes, one after the other, all requests that started waiting in the meantime. On an idle node this adds
+/// no delay. Each open request waits at most once, which limits the size of a round.
 /// </remarks>
 internal sealed class SendRounds : INotifyCompletion, IThreadPoolWorkItem
 {

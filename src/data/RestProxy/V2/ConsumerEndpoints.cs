@@ -130,7 +130,7 @@ internal sealed class ConsumerEndpoints(Upstream upstream, ConsumerInstances ins
     private async Task CommitOffsetsAsync(HttpContext context)
     {
         using var body = await context.ReadDocumentAsync();
-        // The client names the last records that it has processed, and a group commits the next ones to read.
+        // The client sends the offset of its last processed record, but a group commits the next offset, so add one.
         var offsets = body?.RootElement.ReadAs(V2Json.Relaxed.OffsetsBody).Offsets
             .GroupBy(offset => new TopicPartition(offset.Topic, offset.Partition),
                 offset => new CommittedOffset(offset.Offset + 1, offset.Metadata ?? ""))

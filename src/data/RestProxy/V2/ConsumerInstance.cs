@@ -20,7 +20,7 @@ internal sealed class ConsumerInstance
     private bool _isClosed;
 
     /// <param name="expired">Called after <see cref="RestOptions.InstanceTimeout"/> without a request.</param>
-    /// <param name="share">Disposed when the client is needed no longer.</param>
+    /// <param name="share">The lease on the client, which is disposed when this instance closes.</param>
     public ConsumerInstance(
         MilenaClient client,
         string group,
@@ -42,7 +42,7 @@ internal sealed class ConsumerInstance
     public EmbeddedFormat Format => _settings.Format;
 
     /// <summary>Runs <paramref name="work"/> with exclusive access to the consumer.</summary>
-    /// <exception cref="RejectedException">The instance has ended, or its state does not allow that.</exception>
+    /// <exception cref="RejectedException">The instance is closed, or its state does not allow the work.</exception>
     public async Task UseAsync(Func<InstanceReader, Task> work, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
@@ -100,7 +100,7 @@ internal sealed class ConsumerInstance
         },
         cancellation);
 
-    /// <summary>Leaves the group. A request that waits for records gets those that it has.</summary>
+    /// <summary>Leaves the group. A pending read returns the records that it has collected so far.</summary>
     /// <param name="isDone">
     /// Whether the client deleted the instance, which means that it has processed the records that it received.
     /// </param>
@@ -119,7 +119,7 @@ internal sealed class ConsumerInstance
         }
     }
 
-    /// <returns>False where a request came at the last moment.</returns>
+    /// <returns>False if a request has used the instance since the expiry timer fired.</returns>
     public async Task<bool> TryExpireAsync()
     {
         await _mutex.WaitAsync();
@@ -215,7 +215,7 @@ internal sealed class ConsumerInstance
     }
 
     /// <returns>
-    /// False if the response is full, or the record is unreadable. In that case the next request reports the error.
+    /// False if the response is full, or if the record is unreadable and the next request will report its error.
     /// </returns>
     private static async ValueTask<bool> TryAddRecordAsync(
         InstanceReader reader,
@@ -237,6 +237,7 @@ internal sealed class ConsumerInstance
         }
         catch (RejectedException e) when (!DataErrors.IsTransient(e))
         {
+            // The record is permanently unreadable: report the error once, and skip the record.
             reader.Progress.MarkDelivered([record]);
             throw new RejectedException(
                 e.ErrorCode,

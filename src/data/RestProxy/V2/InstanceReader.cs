@@ -10,8 +10,9 @@ namespace Milena.RestProxy.V2;
 /// The consumer behind an instance. It is used by one request at a time, and by <see cref="IdleAsync"/> between them.
 /// </summary>
 /// <remarks>
-/// Between requests it keeps taking part in its group, or other members would wait for a client that seldom reads. It
-/// then prefetches a few records, and keeps its position in partitions that a rebalance revokes and assigns again.
+/// Between requests, the consumer keeps taking part in rebalances. Otherwise the other members would have to wait for
+/// an HTTP client that rarely reads. While idle, the consumer prefetches a few records. It keeps its position in
+/// partitions that a rebalance revokes and then assigns again.
 /// </remarks>
 internal sealed partial class InstanceReader : IAsyncDisposable
 {
@@ -36,6 +37,8 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     private readonly bool _isAutoCommitEnabled;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
+
+    /// <summary>Cancelled when the first assignment arrives, or when the wait for it is given up.</summary>
     private CancellationTokenSource _joined = new();
     private Exception? _idleFailure;
     private long _committedAt;
@@ -87,10 +90,10 @@ internal sealed partial class InstanceReader : IAsyncDisposable
             ExceptionDispatchInfo.Throw(failure);
         }
 
-        SetPaused(false);
+        SetPaused(isPaused: false);
     }
 
-    /// <summary>Notes that the client receives these records.</summary>
+    /// <summary>Marks the records as delivered to the client.</summary>
     public void EndRead(IReadOnlyCollection<ConsumedRecord<byte[], byte[]>> records)
     {
         Progress.MarkDelivered(records);
@@ -121,7 +124,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
     }
 
     /// <summary>Fetches more records into the buffer.</summary>
-    /// <returns>False where none came in time, or <paramref name="enough"/> ended the wait.</returns>
+    /// <returns>False if no records arrived in time, or if <paramref name="enough"/> cancelled the wait.</returns>
     public async Task<bool> FetchAsync(TimeSpan wait, CancellationToken enough, CancellationToken cancellation)
     {
         if (wait <= TimeSpan.Zero)

@@ -8,6 +8,7 @@ namespace Milena.RestProxy.V2;
 /// <summary>The settings with which a client creates a consumer instance.</summary>
 internal sealed record InstanceSettings
 {
+    /// <summary>The highest value that a client may set for <c>fetch.min.bytes</c>.</summary>
     private const int MaxMinBytes = 10_000_000;
 
     private const string ByDuration = "by_duration:";
@@ -20,9 +21,10 @@ internal sealed record InstanceSettings
     /// <summary>The default is that of Kafka's consumers.</summary>
     public OffsetReset OffsetReset { get; init; } = OffsetReset.Latest;
 
+    /// <summary>Whether offsets are committed automatically (<c>auto.commit.enable</c>).</summary>
     public bool IsCommitting { get; init; } = true;
 
-    /// <summary>A response waits for so many bytes of records. Null leaves it to the proxy.</summary>
+    /// <summary>The minimum size of records that a read waits for; null for the proxy's default behavior.</summary>
     public int? MinBytes { get; init; }
 
     public TimeSpan? ReadTimeout { get; init; }

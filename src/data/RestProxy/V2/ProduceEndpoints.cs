@@ -21,7 +21,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
                 new InlineHandler((context, body) => TryProduceSingleAsync(context, body, context.GetPartition())));
     }
 
-    /// <summary>Serves one record without a schema for a known topic.</summary>
+    /// <summary>The fast path for a single record without a schema, sent to a topic that is known to exist.</summary>
+    /// <returns>False if the request needs the general handler.</returns>
     private async ValueTask<bool> TryProduceSingleAsync(HttpContext context, byte[] body, int? partition)
     {
         var topic = context.GetTopic();
@@ -85,11 +86,11 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             try
             {
                 var position = await pendingSend;
-                responses.Add(new SentResponse(position.Partition, position.Offset, null, null));
+                responses.Add(new SentResponse(position.Partition, position.Offset, ErrorCode: null, Error: null));
             }
             catch (ClientException e)
             {
-                responses.Add(new SentResponse(null, null, V2Errors.GetErrorCode(e), e.Message));
+                responses.Add(new SentResponse(Partition: null, Offset: null, V2Errors.GetErrorCode(e), e.Message));
             }
         }
 

@@ -5,7 +5,7 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>A record as it is sent. Its bytes lie in the buffer of its request.</summary>
+/// <summary>A record that is ready to send. Its key and value are slices of the request's buffer.</summary>
 internal readonly record struct SentRecord(int? Partition, ReadOnlyMemory<byte>? Key, ReadOnlyMemory<byte>? Value);
 
 /// <summary>
@@ -33,7 +33,7 @@ internal sealed class ProduceRequest
         new(_records[index].Partition, SliceBuffer(_records[index].Key), SliceBuffer(_records[index].Value));
 
     /// <exception cref="RejectedException">
-    /// The body is no such JSON, or a key or value does not fit its format or schema.
+    /// The body is not a valid produce request, or a key or value does not match its format or schema.
     /// </exception>
     public static async Task<ProduceRequest> ReadAsync(
         HttpContext context, RecordCodecs codecs, string topic, EmbeddedFormat format)
@@ -43,7 +43,7 @@ internal sealed class ProduceRequest
     }
 
     /// <summary>Reads a body that has one record.</summary>
-    /// <param name="format">One without schemas.</param>
+    /// <param name="format">Must be a format that uses no schema.</param>
     /// <returns>Null if the body has several records, or is not plain JSON.</returns>
     /// <exception cref="RejectedException">
     /// The JSON has another shape, or the key or value does not fit the format.
@@ -138,7 +138,7 @@ internal sealed class ProduceRequest
     }
 
     /// <returns>
-    /// Null if the format needs a schema and the request has none. The records then must not have this part.
+    /// Null if the format needs a schema and the request has none. Records then must not have a key (or value).
     /// </returns>
     private static async ValueTask<DataWriter?> FindWriterAsync(
         RecordCodecs codecs,

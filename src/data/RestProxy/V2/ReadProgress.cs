@@ -55,7 +55,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>Notes that the client receives these records.</summary>
+    /// <summary>Marks the records as delivered to the client.</summary>
     public void MarkDelivered(IEnumerable<ConsumedRecord<byte[], byte[]>> records)
     {
         lock (_lock)
@@ -117,7 +117,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>Notes committed offsets, and forgets own offsets that are not ahead of them.</summary>
+    /// <summary>Removes the delivered and processed offsets that the given committed offsets already cover.</summary>
     public void MarkCommitted(IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
     {
         lock (_lock)
@@ -160,7 +160,7 @@ internal sealed class ReadProgress
         }
     }
 
-    /// <summary>Notes that a partition is assigned to this instance.</summary>
+    /// <summary>Removes and returns the resume offset of a partition that has just been assigned.</summary>
     /// <returns>The client's position if this instance had the partition before; otherwise null.</returns>
     public long? TakeResumeOffset(TopicPartition partition)
     {

@@ -15,15 +15,16 @@ namespace Milena.RestProxy.V2;
 internal sealed class RecordsResponse(HttpContext context, RecordCodecs codecs, EmbeddedFormat format, long maxBytes)
 {
     /// <summary>
-    /// The usual size of its buffers. Reserving them turns readers away while the budget is exhausted.
+    /// The typical size of a response's buffers. Each read reserves this much, so reads are rejected while the memory
+    /// budget is exhausted.
     /// </summary>
     public const int BufferBytes = 4 * ChunkBytes;
 
     private const int ChunkBytes = 64 << 10;
 
     /// <summary>
-    /// How long a non-empty response waits for more records if the client set no minimum size. The other brokers
-    /// respond within this time.
+    /// How long a non-empty response waits for more records if the client set no minimum size. This gives the fetches
+    /// from other brokers time to complete.
     /// </summary>
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(100);
 

@@ -4,7 +4,7 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>The errors of version 2, with Confluent's numbers, which clients compare.</summary>
+/// <summary>Creates the errors of API version 2. The codes are Confluent's, because clients check them.</summary>
 internal static class V2Errors
 {
     public const int PartitionNotFoundCode = 40402;

@@ -51,10 +51,11 @@ internal sealed record PositionsBody(
 internal sealed record SubscriptionBody(IReadOnlyList<string>? Topics = null, string? TopicPattern = null) : V2Body;
 
 /// <summary>
-/// A part of a request. Unknown fields are refused: they are typing errors, or ask for something that would not happen.
+/// The base of JSON objects in requests. Unknown fields are rejected, because they are typos or unsupported options.
 /// </summary>
 internal abstract record V2Body : IJsonOnDeserialized
 {
+    /// <summary>Collects the JSON fields that match no property.</summary>
     [JsonExtensionData]
     public Dictionary<string, JsonElement>? Others { get; set; }
 
@@ -76,6 +77,7 @@ internal abstract record V2Body : IJsonOnDeserialized
         }
     }
 
+    /// <summary>Validates the values after deserialization.</summary>
     protected virtual void Check()
     {
     }

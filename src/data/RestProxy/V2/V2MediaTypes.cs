@@ -4,7 +4,7 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V2;
 
-/// <summary>The media types of version 2. They say what the keys and values within the JSON are.</summary>
+/// <summary>The media types of API version 2, which specify the format of the embedded keys and values.</summary>
 internal static class V2MediaTypes
 {
     private const string Json = "application/json";
@@ -23,7 +23,7 @@ internal static class V2MediaTypes
     private static readonly Dictionary<string, EmbeddedFormat> FormatByMediaType =
         MediaTypeByFormat.ToDictionary(entry => entry.Value, entry => entry.Key, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Every route takes all of them, so that a client may always send the same headers.</summary>
+    /// <summary>Every route accepts all of these types, so that a client can always send the same headers.</summary>
     public static ServedTypes All { get; } = new([GenericV2, .. MediaTypeByFormat.Values, Json]);
 
     /// <summary>The media types that a response with records may have.</summary>

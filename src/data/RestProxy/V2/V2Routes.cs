@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Milena.RestProxy.V2;
 
 /// <summary>
-/// Adds paths with the media types of version 2, and turns failures of the cluster into errors of the API.
+/// Maps routes with the media types of API version 2, and converts cluster errors to API errors.
 /// </summary>
 internal sealed class V2Routes(IEndpointRouteBuilder routes)
 {
@@ -70,8 +70,8 @@ internal static class V2Requests
         return number;
     }
 
-    /// <returns>Null where the request has no body.</returns>
-    /// <exception cref="RejectedException">The body is no JSON.</exception>
+    /// <returns>Null if the request has no body.</returns>
+    /// <exception cref="RejectedException">The body is not valid JSON.</exception>
     public static async Task<JsonDocument?> ReadDocumentAsync(this HttpContext context)
     {
         using var body = new MemoryStream();
@@ -86,7 +86,7 @@ internal static class V2Requests
         }
     }
 
-    /// <exception cref="RejectedException">The JSON is of another shape.</exception>
+    /// <exception cref="RejectedException">The JSON does not match the expected type.</exception>
     public static T ReadAs<T>(this JsonElement json, JsonTypeInfo<T> type)
     {
         try

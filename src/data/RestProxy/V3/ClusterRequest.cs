@@ -5,13 +5,13 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3;
 
-/// <summary>A request about the cluster or something in it.</summary>
+/// <summary>A request under <c>/v3/clusters</c>, with helpers to read its parameters and to respond.</summary>
 internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, string ClusterId)
 {
     private Place? _cluster;
 
     /// <summary>The cluster's URL and resource name, as the client sees them.</summary>
-    public Place Cluster => _cluster ??= Place.Clusters(Http.Request).AppendItem(null, "kafka", ClusterId);
+    public Place Cluster => _cluster ??= Place.Clusters(Http.Request).AppendItem(collection: null, "kafka", ClusterId);
 
     public AdminClient Admin => Client.Admin;
 
@@ -20,10 +20,10 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
 
     public string Topic => GetPathValue("topic_name");
 
-    /// <summary>A value of the path.</summary>
+    /// <summary>Returns a route parameter.</summary>
     public string GetPathValue(string name) => Http.PathValue(name)!;
 
-    /// <summary>A number in the path.</summary>
+    /// <summary>Returns a route parameter as a number.</summary>
     /// <exception cref="RejectedException">The value is not a number, so the resource cannot exist.</exception>
     public int GetPathNumber(string name)
     {
@@ -35,7 +35,7 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
         return number;
     }
 
-    /// <summary>A parameter of the query; null where it is left out.</summary>
+    /// <summary>Returns the last value of a query parameter; null if it is absent.</summary>
     public string? GetQueryValue(string name) =>
         Http.Request.Query.TryGetValue(name, out var values) ? values[^1] : null;
 
@@ -56,10 +56,10 @@ internal sealed record ClusterRequest(HttpContext Http, MilenaClient Client, str
         return flag;
     }
 
-    /// <exception cref="RejectedException">There is no body, or it has another shape.</exception>
+    /// <exception cref="RejectedException">The body is missing, or does not match the expected type.</exception>
     public ValueTask<T> ReadBodyAsync<T>(JsonTypeInfo<T> type)
     {
-        // HTTP/2 may send a body without either header.
+        // Only in HTTP/1.1 does the lack of Content-Length and Transfer-Encoding mean that there is no body.
         var announcesNoBody = Http.Request is { ContentLength: null or 0, Headers.TransferEncoding.Count: 0 };
         if (announcesNoBody && Http.Request.Protocol == "HTTP/1.1")
         {

@@ -37,7 +37,7 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, Upstream upstr
         routes.MapMethods(Clusters, [HttpMethods.Get], context => InvokeHandlerAsync(context, handler))
             .WithMetadata(doc);
 
-    /// <param name="path">Below the cluster; empty for the cluster itself.</param>
+    /// <param name="path">The path relative to the cluster's URL; empty for the cluster itself.</param>
     public IEndpointConventionBuilder Map(
         string method, string path, Func<ClusterRequest, Task> handler, RouteDoc doc) =>
         routes.MapMethods(

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace Milena.RestProxy.V3;
 
-/// <summary>Allows streaming bodies: of unlimited size, and silent for any length of time.</summary>
+/// <summary>Relaxes the server's limits, so that a streamed body may be of any size and idle for any time.</summary>
 internal static class StreamLimits
 {
     /// <summary>A client that reads its response slower than this, after the grace period, is disconnected.</summary>

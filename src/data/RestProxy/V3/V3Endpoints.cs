@@ -7,7 +7,7 @@ using Milena.RestProxy.V3.Producing;
 
 namespace Milena.RestProxy.V3;
 
-/// <summary>Version 3 of the API: the cluster and what is in it, and streams of records.</summary>
+/// <summary>Maps the routes of API version 3: cluster administration, producing and consuming.</summary>
 internal static class V3Endpoints
 {
     public static void Map(IEndpointRouteBuilder routes, Upstream upstream)

@@ -2,7 +2,9 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V3;
 
-/// <summary>The errors of version 3, with Confluent's numbers.</summary>
+/// <summary>
+/// Creates the errors of API version 3. The codes are Confluent's: an HTTP status, optionally followed by two digits.
+/// </summary>
 internal static class V3Errors
 {
     private const int BadRequestCode = 40002;

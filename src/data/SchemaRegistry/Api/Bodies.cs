@@ -29,7 +29,7 @@ internal sealed record SchemaRequest(
 
 /// <summary>A new version with other tags, metadata or rules.</summary>
 /// <param name="RulesToMerge">
-/// Changes the rules of the version before; not together with <paramref name="RuleSet"/>.
+/// Changes to the rules of the previous version. Cannot be combined with <paramref name="RuleSet"/>.
 /// </param>
 internal sealed record TagRequest(
     int? NewVersion,
@@ -69,7 +69,7 @@ internal sealed record SchemaResponse
 
     public IReadOnlyList<EntityTags>? SchemaTags { get; init; }
 
-    /// <summary>The subjects that stand for this one; null unless the client asks for them.</summary>
+    /// <summary>The subjects that are aliases of this subject; null unless the client asks for them.</summary>
     public IReadOnlyList<string>? Aliases { get; init; }
 
     public int? MaxId { get; init; }
@@ -96,7 +96,7 @@ internal sealed record SchemaResponse
         Deleted = version.Deleted ? true : null,
     };
 
-    /// <summary>The schema of an id.</summary>
+    /// <summary>The response to a lookup by schema id.</summary>
     public static SchemaResponse ForId(SchemaVersion version, bool isFull)
     {
         Guid? guid = isFull ? SchemaGuid.Of(version) : null;

@@ -47,7 +47,9 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private static KeyAction GetDeleteAction(HttpContext context) =>
         context.GetQueryFlag("permanent") ? KeyAction.DeleteForGood : KeyAction.Delete;
 
-    /// <summary>The subject whose ACLs apply. The key of one owner's data is kept under <c>subject@owner</c>.</summary>
+    /// <summary>
+    /// Returns the subject whose ACLs apply. Per-owner keys are stored as <c>subject@owner</c>, so this removes the owner.
+    /// </summary>
     private static string GetAclSubject(string subject) => SubjectName.WithoutContext(subject).Split('@', 2)[0];
 
     private static DekPath AuthorizeDekPath(HttpContext context, Operation operation)
@@ -161,7 +163,7 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
 
     private async Task GetDekAsync(HttpContext context)
     {
-        // Without a version the path means the first, because data that names no version was encrypted with it.
+        // The default is version 1, because encrypted data that names no key version was encrypted with that one.
         var path = AuthorizeDekPath(context, Operation.Describe);
         var state = await log.ReadAsync(context.RequestAborted);
         var deks = KeyChanges.FindDeks(
@@ -177,6 +179,7 @@ internal sealed class KeyEndpoints(KeyLog log, ILogger logger)
     private async Task ChangeDeksAsync(HttpContext context, KeyAction action)
     {
         var path = AuthorizeDekPath(context, Operation.Delete);
+        // WriteAsync may run the callback more than once. The flag tells later runs that they are retries.
         var isRepeated = false;
         await log.WriteAsync(
             state =>

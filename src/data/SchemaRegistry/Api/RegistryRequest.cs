@@ -9,14 +9,14 @@ using Milena.Security;
 
 namespace Milena.SchemaRegistry.Api;
 
-/// <summary>Reads what the paths and queries of the API have in common.</summary>
+/// <summary>Extension methods that read the path values, query parameters and bodies of registry requests.</summary>
 internal static class RegistryRequest
 {
     /// <summary>
     /// The subject in the path, qualified with the context from the path or from its name. Aliases are resolved.
     /// </summary>
-    /// <param name="operation">What the client wants to do with it.</param>
-    /// <exception cref="RejectedException">The client may not do that.</exception>
+    /// <param name="operation">The operation to authorize.</param>
+    /// <exception cref="RejectedException">The client is not authorized for the operation.</exception>
     public static string GetAuthorizedSubject(this HttpContext context, RegistryState state, Operation operation)
     {
         var subject = context.GetPathSubject(state);
@@ -29,11 +29,12 @@ internal static class RegistryRequest
         state.ResolveAlias(SubjectName.Qualify(context.PathValue("context"), context.PathValue("subject")!));
 
     /// <summary>
-    /// Finds a version under the subject in the path, or, if the options say so, under its name in another context.
+    /// Finds a version of the subject in the path. If context search is enabled, subjects with the same name in other
+    /// schema contexts are searched too.
     /// </summary>
     /// <remarks>
-    /// Milena's serializers disable the search with a header, because an id from another context means another schema
-    /// to their readers.
+    /// Milena's serializers disable the search with a header, because their readers would resolve an id from another
+    /// context to a different schema.
     /// </remarks>
     public static SchemaVersion FindInContexts(
         this HttpContext context, RegistryState state, RegistryOptions options, Func<string, SchemaVersion> find)
@@ -47,13 +48,14 @@ internal static class RegistryRequest
         return find(subject);
     }
 
+    /// <summary>Whether the client has disabled the search of other schema contexts.</summary>
     public static bool WantsOwnContext(this HttpContext context) =>
         context.Request.Headers.ContainsKey("Milena-Own-Context");
 
     /// <summary>
     /// Reads the request's body. UTF-16 is accepted too, because the body may be a file that an editor saved.
     /// </summary>
-    /// <exception cref="RejectedException">The body is missing, no JSON, or of another shape.</exception>
+    /// <exception cref="RejectedException">The body is missing, is not JSON, or does not match the type.</exception>
     public static async ValueTask<T> ReadRequestAsync<T>(this HttpContext context, JsonTypeInfo<T> type)
     {
         var reader = context.Request.BodyReader;
@@ -91,10 +93,11 @@ internal static class RegistryRequest
     }
 
     /// <summary>
-    /// The context in which to look up the path's schema id: that of the path, or of the query's subject.
+    /// Returns the schema context in which to look up the requested id. It comes from the path, or from the
+    /// <c>subject</c> query parameter.
     /// </summary>
     /// <remarks>
-    /// If contexts are searched, it may be another one, in which a subject of the same name has the id.
+    /// If context search is enabled, the result may be another context, in which a subject of the same name has the id.
     /// </remarks>
     public static string ResolveIdContext(this HttpContext context, RegistryState state, RegistryOptions options)
     {
@@ -112,7 +115,7 @@ internal static class RegistryRequest
         return SubjectName.ContextOf(subject);
     }
 
-    /// <summary>Whether records that are not in this state yet could give the id in the path another context.</summary>
+    /// <summary>Whether a newer registry state could change the result of <see cref="ResolveIdContext"/>.</summary>
     public static bool CanIdContextChange(this HttpContext context, RegistryState state, RegistryOptions options)
     {
         if (!options.SearchesContexts || context.GetQueryValue("subject") is null)
@@ -154,8 +157,8 @@ internal static class RegistryRequest
 
     /// <summary>Whether the response has all members that Confluent Platform 8 sends, such as <c>guid</c>.</summary>
     /// <remarks>
-    /// Confluent's old Java clients fail on unknown members. They send the JDK's user agent, and lack the header of the
-    /// new ones.
+    /// Confluent's old Java clients fail on unknown members. They are recognized by the JDK's user agent, and by the
+    /// absence of the header that newer clients send.
     /// </remarks>
     public static bool TakesFullResponses(this HttpContext context) =>
         "true".Equals(
@@ -163,8 +166,8 @@ internal static class RegistryRequest
         || !context.Request.Headers.UserAgent.ToString().StartsWith("Java/", StringComparison.Ordinal);
 
     /// <summary>
-    /// The records and fields of a schema that have the tags that <c>findTags</c> asks for; null where it asks for
-    /// none.
+    /// Returns the schema's records and fields that have the tags in the <c>findTags</c> query parameter; null if the
+    /// parameter is absent.
     /// </summary>
     public static IReadOnlyList<EntityTags>? FindTags(this HttpContext context, SchemaVersion version)
     {

@@ -6,8 +6,7 @@ using Milena.Http;
 namespace Milena.SchemaRegistry.Api;
 
 /// <summary>
-/// Adds each path twice, alone and below <c>/contexts/{context}</c>, and turns failures of the cluster into errors of
-/// the API.
+/// Maps each route both at the root and under <c>/contexts/{context}</c>, and converts cluster errors to API errors.
 /// </summary>
 internal sealed class RegistryRoutes(IEndpointRouteBuilder routes)
 {

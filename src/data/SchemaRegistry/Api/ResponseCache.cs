@@ -6,21 +6,21 @@ using Milena.Security;
 
 namespace Milena.SchemaRegistry.Api;
 
-/// <summary>What must hold for a response to be sent again.</summary>
+/// <summary>The checks that must pass before a cached response is reused.</summary>
 /// <param name="Subject">The subject that the client must be allowed to use.</param>
 /// <param name="Operation">
-/// The audited permission that a request about a subject needs. Null for the schema of an id, which never changes: the
-/// client only has to see the subject, and the registry does not catch up with its topic.
+/// The operation to authorize, with auditing. Null for a lookup by schema id. That result never changes, so the subject
+/// only has to be visible to the client, and the registry need not catch up with its topic first.
 /// </param>
-/// <param name="Request">The client must see the subjects that it references.</param>
+/// <param name="Request">The request body. The subjects that it references must be visible to the client.</param>
 internal sealed record CacheCondition(string Subject, Operation? Operation, SchemaRequest? Request = null);
 
 /// <summary>
 /// Caches the responses to requests that change nothing, so that a repeated request is not parsed again. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Responses belong to one state, so any new record in the topic invalidates them all. Permissions are checked for each
-/// request.
+/// Responses are cached per registry state, so any new record in the schemas topic invalidates all of them. Permissions
+/// are checked for each request.
 /// </remarks>
 internal sealed class ResponseCache(RegistryLog log)
 {
@@ -31,11 +31,11 @@ internal sealed class ResponseCache(RegistryLog log)
 
     private readonly ConditionalWeakTable<RegistryState, BoundedCache<Key, Entry>> _byState = [];
 
-    /// <summary>For the routes whose handlers respond with <see cref="WriteAsync"/>.</summary>
+    /// <summary>Serves cache hits. Add it to routes whose handlers respond with <see cref="WriteAsync"/>.</summary>
     public InlineHandler Handler => new(TryRespondFromCacheAsync) { MaxBodyBytes = MaxBodyBytes };
 
     /// <param name="state">The state that the response was made from.</param>
-    /// <param name="condition">Null if the response must not be repeated.</param>
+    /// <param name="condition">Null if the response must not be cached.</param>
     public Task WriteAsync(HttpContext context, SchemaResponse response, RegistryState state, CacheCondition? condition)
     {
         var json = JsonSerializer.SerializeToUtf8Bytes(response, RegistryJson.Relaxed.SchemaResponse);
@@ -72,7 +72,10 @@ internal sealed class ResponseCache(RegistryLog log)
         return false;
     }
 
-    /// <returns>False if the client cannot see the schema of an id under this subject. It may under another.</returns>
+    /// <returns>
+    /// False if a lookup by id was cached for a subject that this client cannot see. The client may still be allowed to
+    /// see the schema under another subject.
+    /// </returns>
     /// <exception cref="RejectedException">The client lacks a permission.</exception>
     private static bool TryAuthorize(HttpContext context, CacheCondition condition)
     {
@@ -92,7 +95,10 @@ internal sealed class ResponseCache(RegistryLog log)
 
     private sealed record Entry(byte[] Json, CacheCondition Condition);
 
-    /// <summary>All that a response depends on in its request. No path is cached for two methods.</summary>
+    /// <summary>
+    /// The parts of a request that determine its response. The HTTP method is omitted, because each path is cached for
+    /// only one method.
+    /// </summary>
     private sealed record Key((string Path, string Query, bool IsFull, bool WantsOwnContext) Head, byte[] Body)
     {
         /// <summary>An estimate of its memory, including the UTF-16 copies that the entry's condition holds.</summary>

@@ -86,8 +86,8 @@ internal static class AclEndpoints
     }
 
     /// <param name="isStrict">
-    /// Whether a missing parameter is an error. For deletions it is, because an omission would otherwise delete
-    /// everything.
+    /// Whether a missing enum parameter is an error, instead of meaning ANY. Deletions are strict, so that a forgotten
+    /// parameter cannot delete all ACLs.
     /// </param>
     private static AclFilter ReadFilter(ClusterRequest request, bool isStrict)
     {

@@ -2,9 +2,9 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3.Administration;
 
-/// <summary>The owner of settings, and how the API shows them.</summary>
-/// <param name="Kind">The resource kind of its settings.</param>
-/// <param name="Configs">The collection of its settings.</param>
+/// <summary>A resource that has settings: a topic, one broker, or all brokers.</summary>
+/// <param name="Kind">The <c>kind</c> that the API reports for the resource's settings.</param>
+/// <param name="Configs">The URL and resource name of the collection of settings.</param>
 internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, string Kind, Place Configs)
 {
     public const string TopicKind = "KafkaTopicConfig";
@@ -58,7 +58,7 @@ internal sealed record ConfigOwner(string ClusterId, ConfigResource Resource, st
         ClusterId,
         TopicName,
         BrokerId,
-        HasAllConfigs ? null : "BROKER",
+        ConfigType: HasAllConfigs ? null : "BROKER",
         config.Name,
         config.Value,
         config.IsDefault,

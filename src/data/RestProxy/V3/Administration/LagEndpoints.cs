@@ -48,31 +48,31 @@ internal static class LagEndpoints
     {
         var (group, lags) = await ComputeLagsAsync(request);
         var place = ConsumerGroupData.GetPlace(request.Cluster, group);
-        var max = lags.MaxBy(lag => lag.Lag)!;
-        var consumerLink = max.ConsumerId.Length == 0
+        var highestLag = lags.MaxBy(lag => lag.Lag)!;
+        var consumerLink = highestLag.ConsumerId.Length == 0
             ? null
-            : place.AppendItem("consumers", "consumer", max.ConsumerId).Link;
+            : place.AppendItem("consumers", "consumer", highestLag.ConsumerId).Link;
         await request.RespondAsync(
             new ConsumerGroupLagSummaryData(
                 "KafkaConsumerGroupLagSummary",
                 place.AppendPath("lag-summary").Metadata,
                 request.ClusterId,
                 group,
-                max.ConsumerId,
-                max.InstanceId,
-                max.ClientId,
-                max.TopicName,
-                max.PartitionId,
-                max.Lag,
+                highestLag.ConsumerId,
+                highestLag.InstanceId,
+                highestLag.ClientId,
+                highestLag.TopicName,
+                highestLag.PartitionId,
+                highestLag.Lag,
                 lags.Sum(lag => lag.Lag),
                 consumerLink,
-                request.Cluster.AppendItem("topics", "topic", max.TopicName)
-                    .AppendItem("partitions", "partition", max.PartitionId)
+                request.Cluster.AppendItem("topics", "topic", highestLag.TopicName)
+                    .AppendItem("partitions", "partition", highestLag.PartitionId)
                     .Link),
             V3Json.Relaxed.ConsumerGroupLagSummaryData);
     }
 
-    /// <returns>The group's id and the lags of at least one partition.</returns>
+    /// <returns>The group's id, and the lag of each partition. Throws if the group has no usable offsets.</returns>
     private static async Task<(string Group, IReadOnlyList<ConsumerLagData> Lags)> ComputeLagsAsync(
         ClusterRequest request)
     {

@@ -153,7 +153,8 @@ internal static class PartitionEndpoints
     }
 
     private static Task ListReassignmentsAsync(ClusterRequest request) =>
-        WriteReassignmentsAsync(request, request.Cluster.AppendPath("topics/-/partitions/-/reassignment"), null);
+        WriteReassignmentsAsync(
+            request, request.Cluster.AppendPath("topics/-/partitions/-/reassignment"), partitions: null);
 
     private static async Task ListTopicReassignmentsAsync(ClusterRequest request)
     {

@@ -5,7 +5,7 @@ using Milena.RestProxy.V3.Resources;
 
 namespace Milena.RestProxy.V3.Administration;
 
-/// <summary>Creates, shows, enlarges and deletes topics.</summary>
+/// <summary>Creates, describes and deletes topics, and adds partitions to them.</summary>
 internal static class TopicEndpoints
 {
     private static readonly QueryParameter IncludeAuthorizedOperations = new(

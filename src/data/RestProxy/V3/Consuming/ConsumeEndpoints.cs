@@ -9,7 +9,7 @@ using Milena.RestProxy.V3.Producing;
 
 namespace Milena.RestProxy.V3.Consuming;
 
-/// <summary>Reads records: as a stream of server-sent events without an end, or as a JSON array.</summary>
+/// <summary>Serves a topic's records, either as a continuous stream of server-sent events or as a JSON array.</summary>
 internal sealed class ConsumeEndpoints(Upstream upstream)
 {
     private const string Json = "application/json";
@@ -20,16 +20,16 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
 
     private const int DefaultArrayLimit = 500;
 
-    /// <summary>How long an array waits for records, where the client does not say.</summary>
+    /// <summary>How long a request for a JSON array waits for records if the client specifies no timeout.</summary>
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long an array request first waits for its assignment, which takes a few seconds. Otherwise each response for
-    /// a new group would be empty.
+    /// How long a request for a JSON array may wait for its group assignment, in addition to its timeout. Joining takes
+    /// a few seconds, so without this wait, every response for a new group would be empty.
     /// </summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>An array ends with the record that takes it beyond this size.</summary>
+    /// <summary>No more records are added to a JSON array once it has reached this size.</summary>
     private const int MaxArrayBytes = 4 << 20;
 
     public void Map(ClusterRoutes routes)
@@ -188,7 +188,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
         await source.CompleteAsync(request.Cancellation);
     }
 
-    /// <summary>The same request, beginning where this one ended.</summary>
+    /// <summary>Builds the URL of the same request, starting at the offsets where this response ended.</summary>
     private static string BuildNextPageUrl(ClusterRequest request, RecordSource source)
     {
         var otherParameters = request.Http.Request.Query.Where(parameter => parameter.Key != "from")
@@ -200,7 +200,7 @@ internal sealed class ConsumeEndpoints(Upstream upstream)
     private static byte[] SerializeError(ClientException e)
     {
         var json = new ArrayBufferWriter<byte>();
-        ResponseText.WriteError(null, V3Errors.FromClusterError(e), json);
+        ResponseText.WriteError(id: null, V3Errors.FromClusterError(e), json);
         return json.WrittenSpan.ToArray();
     }
 }

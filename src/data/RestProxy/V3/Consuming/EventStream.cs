@@ -8,7 +8,7 @@ namespace Milena.RestProxy.V3.Consuming;
 /// Writes records as server-sent events. The id of each event holds the next offsets of all partitions.
 /// </summary>
 /// <remarks>
-/// A client that does not read holds up its own stream: nothing is read from the cluster for it meanwhile.
+/// A slow client causes backpressure: while it does not read, no more records are fetched for it.
 /// </remarks>
 internal sealed class EventStream(PipeWriter output, RecordSource source, RecordText text)
 {
@@ -50,7 +50,7 @@ internal sealed class EventStream(PipeWriter output, RecordSource source, Record
     }
 
     /// <summary>Writes an event that is not a record.</summary>
-    /// <param name="json">Without line breaks.</param>
+    /// <param name="json">The event's data. Must not contain line breaks.</param>
     public async Task WriteAsync(string kind, ReadOnlyMemory<byte> json, CancellationToken cancellation)
     {
         output.Write(Encoding.ASCII.GetBytes($"event: {kind}\ndata: "));

@@ -4,8 +4,8 @@ using System.Text;
 namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>
-/// The next offset of each partition as a string: <c>0:15,1:7</c>. It is the id of events, and clients can request it
-/// as a start.
+/// Formats and parses the next offset of each partition, as in <c>0:15,1:7</c>. This string is the id of server-sent
+/// events, and clients can pass it as a start position.
 /// </summary>
 internal static class Offsets
 {
@@ -27,7 +27,7 @@ internal static class Offsets
         return text.ToString();
     }
 
-    /// <param name="name">Where the text comes from, for the error.</param>
+    /// <param name="name">The name of the parameter or header, for the error message.</param>
     /// <exception cref="RejectedException">The text does not have this form.</exception>
     public static SortedDictionary<int, long> Parse(string name, string text)
     {

@@ -6,10 +6,10 @@ namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>The parameters of a request to read a topic.</summary>
 /// <param name="Group">Null reads all partitions without a group.</param>
-/// <param name="Partitions">Null for all.</param>
-/// <param name="Seen">The offsets that a reconnecting client has reached; null for a new client.</param>
-/// <param name="Limit">The most records; null for no end.</param>
-/// <param name="Timeout">How long to wait for records; null where the client does not say.</param>
+/// <param name="Partitions">The partitions to read; null for all.</param>
+/// <param name="Seen">The offsets from a reconnecting client's Last-Event-ID header; null for a new client.</param>
+/// <param name="Limit">The maximum number of records; null if the client specifies none.</param>
+/// <param name="Timeout">How long to wait for records; null if the client specifies no timeout.</param>
 /// <param name="KeyFormat">
 /// Null to detect the format of each record. The same applies to <paramref name="ValueFormat"/>.
 /// </param>
@@ -80,7 +80,7 @@ internal sealed record ReadRequest(
         return read;
     }
 
-    /// <summary>A misspelt parameter would silently start reading at the wrong place.</summary>
+    /// <summary>Rejects unknown names, because a typo would otherwise silently start the read elsewhere.</summary>
     public static void RejectUnknownParameters(ClusterRequest request, IReadOnlyList<QueryParameter> parameters)
     {
         foreach (var name in request.Http.Request.Query.Keys)

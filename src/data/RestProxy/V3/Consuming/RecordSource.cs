@@ -5,9 +5,9 @@ namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>Reads a topic for one request, and tracks the client's position.</summary>
 /// <remarks>
-/// As a group member, it commits a stream's records only some seconds after they were sent. If the client or its
-/// connection fails, the group reads the undelivered records again, and a reconnecting client continues where it was.
-/// An array is sent as a whole, and nothing of it is committed before that.
+/// With a consumer group, the records of an event stream are committed only some seconds after they were sent. So if the
+/// client or its connection fails, the group reads the undelivered records again. A reconnecting client continues at
+/// its own position. The records of a JSON array are committed only after the whole array has been sent.
 /// </remarks>
 internal sealed class RecordSource : IAsyncDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class RecordSource : IAsyncDisposable
     private readonly bool _isStream;
     private readonly SortedDictionary<int, long> _nextOffsets;
 
-    /// <summary>How far the client has read partitions that the group may give to it.</summary>
+    /// <summary>The client's own position in each partition, used when the group assigns that partition.</summary>
     private readonly Dictionary<int, long> _resumeOffsets;
 
     /// <summary>The offsets as of the previous periodic commit, which the next one commits.</summary>
@@ -48,7 +48,7 @@ internal sealed class RecordSource : IAsyncDisposable
         _isStream = isStream;
         _nextOffsets = offsets;
         _time = time;
-        // Turns readers away while the budget is exhausted, because each consumer may overdraw it by one batch.
+        // Reject new readers while the memory budget is exhausted, because each consumer may exceed it by one batch.
         RequestMemory.Of(request.Http).Reserve(Options.MaxPartitionBytes);
         _resumeOffsets = new Dictionary<int, long>(read.Seen ?? new Dictionary<int, long>());
         // Without a group, an offset out of range belongs to a deleted record, so continue at the earliest one.
@@ -67,7 +67,7 @@ internal sealed class RecordSource : IAsyncDisposable
 
     /// <param name="isStream">Whether records are sent one by one, and not together at the end.</param>
     /// <exception cref="ClientException">There is no such topic.</exception>
-    /// <exception cref="RejectedException">It has no such partition.</exception>
+    /// <exception cref="RejectedException">The request names a partition that the topic does not have.</exception>
     public static async Task<RecordSource> OpenAsync(
         ClusterRequest request, ReadRequest read, bool isStream, TimeProvider time)
     {
@@ -129,7 +129,7 @@ internal sealed class RecordSource : IAsyncDisposable
         }
     }
 
-    /// <summary>Notes that a record goes to the client.</summary>
+    /// <summary>Checks that the user may read the record, and advances the client's position past it.</summary>
     /// <exception cref="ClientException">The user may no longer read the topic.</exception>
     public void MarkDelivered(ConsumedRecord<byte[], byte[]> record)
     {

@@ -9,7 +9,7 @@ using Milena.Schemas;
 namespace Milena.RestProxy.V3.Consuming;
 
 /// <summary>
-/// Writes records as JSON, in the shape in which they can be produced again. For one caller at a time.
+/// Writes consumed records as JSON, in a form that can be sent to the produce endpoint again. Not thread-safe.
 /// </summary>
 internal sealed class RecordText(
     RecordCodecs codecs, ISchemaRegistry schemas, EmbeddedFormat? keyFormat, EmbeddedFormat? valueFormat)
@@ -94,7 +94,8 @@ internal sealed class RecordText(
             problem = await TryWriteDataAsync(format, part, data, headers, cancellation);
             if (problem is null)
             {
-                WriteDataObject(json, schema?.Schema.Format.Embedded ?? format, schema?.Id, _data.WrittenSpan, null);
+                var actualFormat = schema?.Schema.Format.Embedded ?? format;
+                WriteDataObject(json, actualFormat, schema?.Id, _data.WrittenSpan, problem: null);
                 return;
             }
         }
@@ -106,7 +107,7 @@ internal sealed class RecordText(
             problem = null;
         }
 
-        WriteDataObject(json, EmbeddedFormat.Binary, null, _data.WrittenSpan, problem);
+        WriteDataObject(json, EmbeddedFormat.Binary, schemaId: null, _data.WrittenSpan, problem);
     }
 
     /// <summary>The formats to try, in order.</summary>
@@ -178,7 +179,7 @@ internal sealed class RecordText(
     }
 
     /// <returns>
-    /// Null where the data was written without a schema, or with one that the registry does not give.
+    /// Null if the data names no schema, or if the registry fails to return that schema.
     /// </returns>
     private async ValueTask<RegisteredSchema?> FindSchemaAsync(
         KeyOrValue part,

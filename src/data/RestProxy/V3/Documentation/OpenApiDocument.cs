@@ -35,7 +35,7 @@ internal sealed class OpenApiDocument
     {
     }
 
-    /// <returns>UTF-8.</returns>
+    /// <returns>The document as UTF-8 JSON.</returns>
     public static byte[] Write(IEnumerable<RouteEndpoint> routes)
     {
         var document = new OpenApiDocument();
@@ -136,17 +136,17 @@ internal sealed class OpenApiDocument
         return DescribeParameter(parameter.Name, "path", "", type, isRequired: true);
     }
 
-    private static JsonObject DescribeParameter(QueryParameter parameter, string place) =>
-        DescribeParameter(parameter.Name, place, parameter.Description, parameter.Type, parameter.IsRequired);
+    private static JsonObject DescribeParameter(QueryParameter parameter, string location) =>
+        DescribeParameter(parameter.Name, location, parameter.Description, parameter.Type, parameter.IsRequired);
 
     private static JsonObject DescribeParameter(
-        string name, string place, string description, string type, bool isRequired)
+        string name, string location, string description, string type, bool isRequired)
     {
         var parameter =
             new JsonObject
             {
                 ["name"] = name,
-                ["in"] = place,
+                ["in"] = location,
                 ["required"] = isRequired,
                 ["schema"] = new JsonObject { ["type"] = type },
             };
@@ -191,7 +191,7 @@ internal sealed class OpenApiDocument
             return $"{GetSchemaName(type.GenericTypeArguments[0])}List";
         }
 
-        // Released documents call a response "Answer", and generated clients have named their classes accordingly.
+        // Keep the schema names of earlier releases, which end in "Answer": generated clients use them as class names.
         return type.Name.Replace("Response", "Answer", StringComparison.Ordinal);
     }
 }

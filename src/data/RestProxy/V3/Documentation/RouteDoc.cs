@@ -20,5 +20,5 @@ internal sealed record RouteDoc(string Summary)
     public int Status { get; init; } = 200;
 }
 
-/// <param name="Type">As JSON Schema names it.</param>
+/// <param name="Type">The name of a JSON Schema type.</param>
 internal sealed record QueryParameter(string Name, string Description, string Type = "string", bool IsRequired = false);

@@ -2,7 +2,7 @@ using Milena.RestProxy.V3.Consuming;
 
 namespace Milena.RestProxy.V3.Keys;
 
-/// <summary>Describes a page in the OpenAPI document. Pages are written without it.</summary>
+/// <summary>A page of one key's records. Used only for the OpenAPI document; responses are written directly.</summary>
 internal sealed record KeyRecordsData(long Version, IReadOnlyList<ConsumedRecordData> Records, long? NextVersion);
 
 internal sealed record KeyVersionData(long Version);

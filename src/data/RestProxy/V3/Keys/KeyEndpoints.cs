@@ -148,7 +148,7 @@ internal sealed class KeyEndpoints(Upstream upstream)
         {
             if (count > 0)
             {
-                // JSON can be many times as large as its records, so the page may end earlier than the broker's.
+                // The JSON can be many times larger than the records, so the response may hold only a part of the page.
                 var isFull = ConsumeEndpoints.ChargeBufferAndCheckFull(json, reservation);
                 if (isFull)
                 {

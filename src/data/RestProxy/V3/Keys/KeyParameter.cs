@@ -13,7 +13,7 @@ namespace Milena.RestProxy.V3.Keys;
 
 /// <summary>Reads the key that a request names.</summary>
 /// <remarks>
-/// It is in the query, because clients and proxies remove empty segments, <c>.</c> and <c>..</c> from a path.
+/// The key is a query parameter, because clients and proxies remove empty segments, <c>.</c> and <c>..</c> from a path.
 /// </remarks>
 internal static class KeyParameter
 {
@@ -57,8 +57,8 @@ internal static class KeyParameter
     }
 
     /// <summary>
-    /// The decoded query cannot be used: it keeps escapes that are no UTF-8, so <c>%FF</c> and <c>%25FF</c> would be
-    /// one key.
+    /// Decodes the key from the raw query string. The framework's decoding leaves escapes that are not valid UTF-8
+    /// unchanged, so it would turn <c>%FF</c> and <c>%25FF</c> into the same key.
     /// </summary>
     private static byte[] ReadRawKey(ClusterRequest request)
     {
@@ -82,7 +82,7 @@ internal static class KeyParameter
 
     private static byte[] DecodeBase64Key(byte[] rawKey)
     {
-        // An unescaped plus arrives as a space, which the decoder would skip.
+        // Convert to the URL-safe alphabet. An unescaped plus sign arrives as a space, which the decoder would skip.
         var text = Encoding.Latin1.GetString(rawKey).Replace(' ', '-').Replace('+', '-').Replace('/', '_');
         if (!Base64Url.IsValid(text))
         {

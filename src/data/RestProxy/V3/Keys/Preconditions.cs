@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.RestProxy.V3.Keys;
 
-/// <summary>A key's version as an entity tag, and the headers that make a request depend on it.</summary>
+/// <summary>Formats a key's version as an entity tag, and parses the headers of conditional requests.</summary>
 internal static class Preconditions
 {
     public const string IdempotencyKey = "Idempotency-Key";
@@ -39,7 +39,7 @@ internal static class Preconditions
 
     /// <returns>Null if the request has no such header.</returns>
     /// <exception cref="RejectedException">
-    /// It is not one tag that <see cref="FormatEntityTag"/> can have written.
+    /// The header is not exactly one tag in the format of <see cref="FormatEntityTag"/>.
     /// </exception>
     public static long? ParseIfMatch(HttpRequest request) => request.Headers.IfMatch switch
     {
@@ -50,13 +50,13 @@ internal static class Preconditions
     };
 
     /// <summary>
-    /// Whether the client of a read has this version. A header that cannot be parsed matches nothing.
+    /// Whether the request's If-None-Match header matches this version. A header that cannot be parsed matches nothing.
     /// </summary>
     public static bool IsUnchanged(HttpRequest request, long version) =>
         request.GetTypedHeaders().IfNoneMatch.Any(known => known.Tag == "*" || known.Tag == FormatEntityTag(version));
 
-    /// <returns>Null if the request has no such header.</returns>
-    /// <exception cref="RejectedException">It is empty or repeated.</exception>
+    /// <returns>The value of the Idempotency-Key header; null if the request has none.</returns>
+    /// <exception cref="RejectedException">The header is empty or repeated.</exception>
     public static string? GetAppendId(HttpRequest request)
     {
         var values = request.Headers[IdempotencyKey];
@@ -65,7 +65,7 @@ internal static class Preconditions
             return null;
         }
 
-        // The header's specification has quotes, and most clients send none.
+        // The specification requires quotes around the value, but most clients omit them. Accept both forms.
         var id = RemoveQuotes(values[0]);
         if (values.Count > 1 || string.IsNullOrEmpty(id))
         {

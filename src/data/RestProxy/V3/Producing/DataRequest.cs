@@ -14,7 +14,7 @@ internal sealed class DataRequest
     /// <summary>The JSON of the data; empty where there is none.</summary>
     public ReadOnlyMemory<byte> Data { get; private set; }
 
-    /// <summary>Whether the record has this part. Its data may be null all the same.</summary>
+    /// <summary>Whether the request has an object for this key or value. Its data may still be null.</summary>
     public bool IsGiven { get; private set; }
 
     public bool HasData => !Data.IsEmpty;
@@ -22,7 +22,7 @@ internal sealed class DataRequest
     /// <summary>Whether the part has neither data nor a schema.</summary>
     public bool IsNull => !HasData && Choice == default;
 
-    public bool NeedsSchema => Choice.Format is not { HasSchema: false } && !IsNull;
+    public bool NeedsSchema => Choice.Format is null or { HasSchema: true } && !IsNull;
 
     public void Clear()
     {
@@ -32,7 +32,7 @@ internal sealed class DataRequest
     }
 
     /// <param name="reader">Positioned just before the key or value.</param>
-    /// <param name="json">What the reader reads.</param>
+    /// <param name="json">The reader's underlying buffer.</param>
     /// <exception cref="RejectedException">A property is unknown, or its value is of the wrong kind.</exception>
     public void Read(ref Utf8JsonReader reader, ReadOnlyMemory<byte> json)
     {

@@ -5,14 +5,13 @@ using Milena.Model;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>
-/// The records of one request that are sent and not acknowledged yet, in their order. One task adds them, another takes
-/// them out.
+/// A queue of one request's records that have been sent but not yet acknowledged. It has one writer and one reader.
 /// </summary>
 internal sealed class InFlightRecords(MemoryReservation reservation)
 {
     /// <summary>
-    /// Bytes of keys and values, and <see cref="RecordCost"/> for each record. Enough for several batches on the way to
-    /// each partition.
+    /// The size limit, which counts the keys and values plus <see cref="RecordCost"/> for each record. It is large
+    /// enough for several batches in flight to each partition.
     /// </summary>
     private const long Capacity = 4 << 20;
 
@@ -35,7 +34,7 @@ internal sealed class InFlightRecords(MemoryReservation reservation)
     /// <summary>Signals that no more records will be added.</summary>
     public void Complete() => _records.Writer.Complete();
 
-    /// <returns>False when all records of a complete request are taken.</returns>
+    /// <returns>False once <see cref="Complete"/> has been called and the queue is empty.</returns>
     public ValueTask<bool> WaitAsync() => _records.Reader.WaitToReadAsync();
 
     public bool TryTake([MaybeNullWhen(false)] out SentRecord record) => _records.Reader.TryRead(out record);

@@ -2,7 +2,7 @@ using Milena.Platform;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>The JSON objects of a body, one after the other, with or without white space in between.</summary>
+/// <summary>Splits a request body into consecutive JSON objects, which may be separated by white space.</summary>
 /// <remarks>
 /// The bytes are copied once, into one buffer. So each object is contiguous, and little more than the current object is
 /// kept in memory.
@@ -35,7 +35,7 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
     /// <summary>How many bytes of the body have arrived.</summary>
     public long BytesRead { get; private set; }
 
-    /// <summary>Gives the next object, if all of it has arrived.</summary>
+    /// <summary>Gets the next object, if it has been received completely.</summary>
     /// <param name="json">Valid until the next <see cref="FillAsync"/>.</param>
     /// <exception cref="RejectedException">
     /// An object is too large and was skipped, or something other than an object follows, which ends the stream.
@@ -70,8 +70,8 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
     }
 
     /// <summary>Waits for more of the body.</summary>
-    /// <returns>False at its end.</returns>
-    /// <exception cref="RejectedException">It ends within an object.</exception>
+    /// <returns>False at the end of the body.</returns>
+    /// <exception cref="RejectedException">The body ends in the middle of an object.</exception>
     public async ValueTask<bool> FillAsync(CancellationToken cancellation)
     {
         if (_isEnded)
@@ -98,7 +98,7 @@ internal sealed class ObjectStream(Stream body, RequestMemory memory) : IDisposa
         _buffer = [];
     }
 
-    /// <returns>Null if the buffer may grow for an unfinished object of this size.</returns>
+    /// <returns>The reason to skip an incomplete object of this size; null if its memory was reserved.</returns>
     private RejectedException? ReserveForPartialObject(int bytes)
     {
         if (bytes >= MaxObjectBytes)

@@ -6,13 +6,12 @@ using Milena.RestProxy.Records;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>
-/// Turns JSON into the bytes of keys and values without a schema, straight from the request: no document is built for a
-/// record.
+/// Converts JSON to the bytes of a schemaless key or value. Reads the request's bytes directly, without a JsonDocument.
 /// </summary>
 internal static class PlainWriter
 {
     /// <param name="json">One valid JSON value, in valid UTF-8.</param>
-    /// <exception cref="RejectedException">The format wants a string, or one in base64.</exception>
+    /// <exception cref="RejectedException">The value is not the string or base64 that the format needs.</exception>
     public static void Write(EmbeddedFormat format, ReadOnlySpan<byte> json, IBufferWriter<byte> destination)
     {
         if (format == EmbeddedFormat.Json)

@@ -7,7 +7,7 @@ using Milena.RestProxy.V3.Documentation;
 namespace Milena.RestProxy.V3.Producing;
 
 /// <summary>
-/// Writes a stream of records, and responds with a stream: each record has its response, in the order of the request.
+/// The produce endpoints. A request is a stream of records, and the response has one result for each, in the same order.
 /// </summary>
 /// <remarks>
 /// One task reads the body and sends records, a second waits until they are written, and a third writes the responses
@@ -17,8 +17,8 @@ namespace Milena.RestProxy.V3.Producing;
 internal sealed class ProduceEndpoints(Upstream upstream)
 {
     /// <summary>
-    /// The buffer for the responses of a client that reads only after it has sent everything: about 300,000 responses
-    /// for a single client, and fewer each for many.
+    /// The buffer limit for a client that reads its responses only after it has sent all records. It holds about
+    /// 300,000 responses. Concurrent streams share a total budget, so each of them gets less.
     /// </summary>
     /// <remarks>When it is full, the proxy stops reading the request until the client reads responses.</remarks>
     private const int MaxResponseBufferBytes = 64 << 20;
@@ -27,6 +27,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
 
     private const int TotalResponseBufferBytes = 128 << 20;
 
+    /// <summary>Larger bodies, and bodies of unknown length, use the producer that lingers.</summary>
     private const int LingerThresholdBytes = 64 << 10;
 
     private const int SegmentBytes = 32 << 10;
@@ -43,7 +44,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
     private const int MaxKnownPaths = 10_000;
 
     /// <summary>
-    /// The paths that have named this cluster and an existing topic. Only requests without schemas use these texts.
+    /// The request paths that are known to name this cluster and an existing topic, each with its response writer. Only
+    /// the fast path for schemaless records uses them.
     /// </summary>
     private readonly BoundedCache<string, ResponseText> _knownPaths = new(MaxKnownPaths);
 
@@ -70,7 +72,8 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             });
     }
 
-    /// <summary>Serves one record without a schema for a known topic.</summary>
+    /// <summary>The fast path for a single record without a schema, sent to a topic that is known to exist.</summary>
+    /// <returns>False if the request needs the general handler.</returns>
     private async ValueTask<bool> TryProduceSingleAsync(HttpContext context, byte[] body)
     {
         if (!_knownPaths.TryGet(context.Request.Path.Value!, out var text))
@@ -284,7 +287,7 @@ internal sealed class ProduceEndpoints(Upstream upstream)
             record = new SentRecord(V3Errors.FromClusterError(e));
         }
 
-        ResponseText.WriteError(null, record.Error!, responses);
+        ResponseText.WriteError(id: null, record.Error!, responses);
         responses.Write("\r\n"u8);
     }
 

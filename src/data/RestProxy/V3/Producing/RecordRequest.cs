@@ -3,14 +3,14 @@ using System.Text.Unicode;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>A record as a request describes it. Reused for each record.</summary>
+/// <summary>A record parsed from a produce request. One instance is reused for all records of the request.</summary>
 internal sealed class RecordRequest
 {
     public const int MaxDepth = 500;
 
     private static readonly JsonReaderOptions Options = new() { MaxDepth = MaxDepth };
 
-    /// <summary>Names the record in a batch; null elsewhere.</summary>
+    /// <summary>The record's id in a batch request; null in other requests.</summary>
     public string? Id { get; private set; }
 
     public int? Partition { get; private set; }
@@ -24,8 +24,8 @@ internal sealed class RecordRequest
     public DataRequest Value { get; } = new();
 
     /// <returns>
-    /// Null unless the body is exactly one valid record. <see cref="ObjectStream"/> reads the others, and reports their
-    /// errors.
+    /// Null unless the body is exactly one valid record. Other bodies go through <see cref="ObjectStream"/>, where
+    /// their errors are reported.
     /// </returns>
     public static RecordRequest? TryReadSingle(ReadOnlyMemory<byte> body)
     {

@@ -3,7 +3,7 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Writes the records of one request to its topic. For one caller at a time.</summary>
+/// <summary>Sends the records of one request to the request's topic. Not thread-safe.</summary>
 /// <param name="exists">
 /// Whether the topic is known to exist. Otherwise brokers may create it, and the first record waits for that.
 /// </param>
@@ -21,7 +21,7 @@ internal sealed class RecordSender(
 
     public bool TopicExists => _topicExists;
 
-    /// <returns>Completes when the record is queued in its partition's order, before it is written.</returns>
+    /// <returns>Completes when the producer has queued the record, which fixes its order within its partition.</returns>
     public async ValueTask<SentRecord> SendAsync(RecordRequest request)
     {
         try
@@ -48,7 +48,7 @@ internal sealed class RecordSender(
                 timestamp,
                 new SentPart(keyWriter, keyBytes),
                 new SentPart(valueWriter, written.Length - keyBytes),
-                null);
+                Error: null);
         }
         catch (RejectedException e)
         {

@@ -148,8 +148,8 @@ internal sealed class ResponseText(string clusterId, string topic)
 
     private static void Append(Span<byte> span, ref int length, DateTimeOffset timestamp)
     {
-        // The round-trip format is many times faster than a custom one. Its digits after the milliseconds are
-        // overwritten.
+        // The round-trip format is many times faster than a custom one, but has too many fractional digits. Advance
+        // only past the milliseconds, so that the following text overwrites the rest.
         timestamp.UtcDateTime.TryFormat(span[length..], out _, "O", CultureInfo.InvariantCulture);
         length += "2021-02-05T19:14:42.123".Length;
         Append(span, ref length, "Z"u8);

@@ -2,10 +2,10 @@ using System.Text.Json;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>Reads values that may be null, and names the property where one is of the wrong kind.</summary>
+/// <summary>Reads nullable JSON scalars. If a value has the wrong type, the error names the property.</summary>
 internal static class Scalars
 {
-    /// <exception cref="RejectedException">It is no string.</exception>
+    /// <exception cref="RejectedException">The value is not a string.</exception>
     public static string? ReadText(ref Utf8JsonReader reader, string name) => reader.TokenType switch
     {
         JsonTokenType.Null => null,
@@ -13,7 +13,7 @@ internal static class Scalars
         _ => throw V3Errors.BadRequest($"Bad Request: {name} is a string."),
     };
 
-    /// <exception cref="RejectedException">It is no whole number, or too large.</exception>
+    /// <exception cref="RejectedException">The value is not a 32-bit integer.</exception>
     public static int? ReadNumber(ref Utf8JsonReader reader, string name) => reader.TokenType switch
     {
         JsonTokenType.Null => null,

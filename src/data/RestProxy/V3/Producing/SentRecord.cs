@@ -2,9 +2,9 @@ using Milena.RestProxy.Records;
 
 namespace Milena.RestProxy.V3.Producing;
 
-/// <summary>A record that is under way, or was refused.</summary>
-/// <param name="Sending">Awaited once.</param>
-/// <param name="Error">Why it was not sent; null where it was.</param>
+/// <summary>A record that has been passed to the producer, or that was rejected before that.</summary>
+/// <param name="Sending">The pending send. It must be awaited only once.</param>
+/// <param name="Error">The reason for the rejection; null if the record was sent.</param>
 internal readonly record struct SentRecord(
     ValueTask<RecordPosition> Sending, DateTimeOffset Timestamp, SentPart Key, SentPart Value, RejectedException? Error)
 {
@@ -18,5 +18,5 @@ internal readonly record struct SentRecord(
 }
 
 /// <summary>A key or value as it was sent.</summary>
-/// <param name="Writer">Knows the format and the schema; null where the record has no such part.</param>
+/// <param name="Writer">The writer that serialized it, with format and schema; null if the part is absent.</param>
 internal readonly record struct SentPart(DataWriter? Writer, int Size);

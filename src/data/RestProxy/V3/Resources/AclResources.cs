@@ -16,7 +16,7 @@ internal sealed record AclData(
 
     public static AclData Of(Place cluster, string clusterId, AclRule rule) => new(
         Name,
-        new Metadata(BuildUrl(cluster, rule), null),
+        new Metadata(BuildUrl(cluster, rule), ResourceName: null),
         clusterId,
         Names.Of(rule.ResourceType),
         rule.ResourceName,
@@ -26,7 +26,7 @@ internal sealed record AclData(
         Names.Of(rule.Operation),
         Names.Of(rule.Permission));
 
-    /// <summary>A query that finds this rule alone.</summary>
+    /// <summary>Builds the URL of a query that matches only this ACL.</summary>
     public static string BuildUrl(Place cluster, AclRule rule) =>
         $"{cluster.Url}/acls?resource_type={Names.Of(rule.ResourceType)}"
             + $"&resource_name={Uri.EscapeDataString(rule.ResourceName)}"

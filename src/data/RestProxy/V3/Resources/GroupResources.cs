@@ -29,7 +29,7 @@ internal sealed record ConsumerGroupData(
             place.Metadata,
             clusterId,
             group.Id,
-            group.ProtocolType.Length == 0,
+            IsSimple: group.ProtocolType.Length == 0,
             group.Assignor,
             Names.ToUpperSnakeCase(group.State),
             Names.ToUpperSnakeCase(group.Type),

@@ -18,7 +18,7 @@ internal static class Names
         _ => "UNKNOWN",
     };
 
-    /// <summary>A name such as <c>DescribeConfigs</c> as <c>DESCRIBE_CONFIGS</c>.</summary>
+    /// <summary>Converts an enum value such as <c>DescribeConfigs</c> to <c>DESCRIBE_CONFIGS</c>.</summary>
     public static string Of<T>(T value)
         where T : struct, Enum => ToUpperSnakeCase($"{value}");
 

@@ -62,8 +62,8 @@ internal sealed record ReplicaData(
         topicName,
         partition.Partition,
         broker,
-        partition.Leader == broker,
-        partition.InSyncReplicas.Contains(broker),
+        IsLeader: partition.Leader == broker,
+        IsInSync: partition.InSyncReplicas.Contains(broker),
         cluster.AppendItem("brokers", "broker", broker).Link);
 }
 

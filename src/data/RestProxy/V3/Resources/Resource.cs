@@ -18,5 +18,5 @@ internal sealed record Collection<T>(string Kind, CollectionMetadata Metadata, I
 {
     /// <param name="kind">The kind of a single item.</param>
     public static Collection<T> Of(string kind, Place place, IEnumerable<T> data) =>
-        new($"{kind}List", new CollectionMetadata(place.Url, null), [.. data]);
+        new($"{kind}List", new CollectionMetadata(place.Url, Next: null), [.. data]);
 }

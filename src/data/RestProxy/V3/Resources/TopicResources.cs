@@ -51,7 +51,9 @@ internal sealed record TopicData(
 /// <param name="PartitionsCount">
 /// Null for the brokers' default. The same applies to <paramref name="ReplicationFactor"/>.
 /// </param>
-/// <param name="ReplicasAssignments">The brokers of each partition, in place of the two numbers.</param>
+/// <param name="ReplicasAssignments">
+/// The broker ids of each partition. An alternative to the partition count and the replication factor.
+/// </param>
 internal sealed record CreateTopicRequest(
     string? TopicName,
     int? PartitionsCount,
