@@ -72,18 +72,18 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
 
     public ValueTask<RegisteredSchema> GetVersionAsync(
         string subject, int? version = null, CancellationToken cancellation = default) =>
-        GetVersionAsync(subject, version, null, cancellation);
+        GetVersionAsync(subject, version, check: null, cancellation);
 
     public ValueTask<RegisteredSchema> FindAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-        FindAsync(subject, schema, normalize, null, cancellation);
+        FindAsync(subject, schema, normalize, check: null, cancellation);
 
     public ValueTask<RegisteredSchema> RegisterAsync(
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default) =>
-        RegisterAsync(subject, schema, normalize, null, cancellation);
+        RegisterAsync(subject, schema, normalize, check: null, cancellation);
 
     public ValueTask DeleteSubjectAsync(string subject, CancellationToken cancellation = default) =>
-        DeleteSubjectAsync(subject, null, cancellation);
+        DeleteSubjectAsync(subject, check: null, cancellation);
 
     /// <summary>A view of the registry that allows an authenticated client only what it may do over HTTP.</summary>
     public ISchemaRegistry For(HttpCaller caller) => new GuardedRegistry(this, caller);
@@ -149,13 +149,13 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         string subject, Action<string>? check, CancellationToken cancellation) => await TranslateErrorsAsync(
         async () =>
         {
-            IReadOnlyList<int>? earlierAttempt = null;
+            IReadOnlyList<int>? versionsOfEarlierAttempt = null;
             return await Log.WriteAsync(
                 state =>
                 {
                     var change = Deletion.DeleteSubject(
-                        state, ResolveAndAuthorize(state, subject, check), permanent: false, earlierAttempt);
-                    earlierAttempt = change.Result;
+                        state, ResolveAndAuthorize(state, subject, check), permanent: false, versionsOfEarlierAttempt);
+                    versionsOfEarlierAttempt = change.Result;
                     return change;
                 },
                 cancellation,
@@ -163,9 +163,9 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
         },
         cancellation);
 
-    /// <summary>The schema that a record names, as far as this registry has read. Never waits.</summary>
-    /// <returns>Null where it is not known.</returns>
-    /// <exception cref="RegistryException">It is registered, and cannot be read.</exception>
+    /// <summary>Looks up a record's schema in memory, without catching up with the topic. Never waits.</summary>
+    /// <returns>Null if this registry does not know the schema.</returns>
+    /// <exception cref="RegistryException">The schema is registered, but cannot be parsed.</exception>
     public RegisteredSchema? Peek(SchemaFrame frame)
     {
         var state = Log.State;
@@ -185,8 +185,8 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether a version of a subject in the default context has the schema that a record names, as far as this
-    /// registry has read. Deleted versions do not count.
+    /// Whether a record's schema is registered under the subject, in the default context. Checks only the state in
+    /// memory, and ignores deleted versions.
     /// </summary>
     public bool Has(string subject, SchemaFrame frame)
     {

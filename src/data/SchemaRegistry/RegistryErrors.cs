@@ -45,7 +45,7 @@ internal static class RegistryErrors
     public static RejectedException NoSubjectMode(string subject) => new(40409,
         $"Subject '{subject}' has no mode of its own. Add defaultToGlobal=true for the one that applies.");
 
-    /// <param name="problems">A sentence each, which names the place.</param>
+    /// <param name="problems">One sentence per incompatibility, including its location in the schema.</param>
     public static RejectedException Incompatible(string subject, IEnumerable<string> problems) =>
         new(
             40901,

@@ -9,14 +9,14 @@ public sealed record RegistryOptions
     public const string DefaultTopic = "_schemas";
 
     /// <summary>
-    /// The topic that stores the schemas (<c>kafkastore.topic</c>). That of the encryption keys has <c>_keys</c>
-    /// appended.
+    /// The topic that stores the schemas (<c>kafkastore.topic</c>). Encryption keys are stored in a topic of the same
+    /// name with the suffix <c>_keys</c>.
     /// </summary>
     public string Topic { get; init; } = DefaultTopic;
 
     /// <summary>
     /// How long a change may take, and how long a request waits while the registry starts
-    /// (<c>kafkastore.timeout.ms</c>, there 500 ms).
+    /// (<c>kafkastore.timeout.ms</c>; Confluent's default is 500 ms).
     /// </summary>
     public TimeSpan WriteTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
@@ -30,20 +30,20 @@ public sealed record RegistryOptions
     /// Whether a subject without a context is looked for in the other contexts too, as in Confluent's registry.
     /// </summary>
     /// <remarks>
-    /// A record holds an id without its context. A reader that asks for the id without the subject then gets another
-    /// schema.
+    /// Use with care: a record carries a schema id but no context. If the schema came from another context, a reader
+    /// that looks up the id without the subject gets a different schema.
     /// </remarks>
     public bool SearchesContexts { get; init; }
 
     /// <summary>
-    /// The mirrors that copy schemas into this registry now. It asks their sources for what it lacks, and avoids their
-    /// ids.
+    /// Returns the mirrors that currently copy schemas into this registry. The registry fetches missing schemas from
+    /// their sources, and avoids assigning ids that those sources use.
     /// </summary>
     public Func<IReadOnlyList<RegistryMirror>> Mirrors { get; init; } = () => [];
 
     /// <summary>
-    /// The last four digits of new ids, in a cluster that has or had a mirror; otherwise null. The source's ids end
-    /// with others.
+    /// Returns the last four digits for new schema ids if the cluster has or had a mirror; otherwise null. The source
+    /// cluster uses different digits, so the ids do not collide.
     /// </summary>
     public Func<int?> IdentitySlot { get; init; } = () => null;
 

@@ -39,7 +39,7 @@ public sealed class RegistryServer : IAsyncDisposable
     public ISchemaRegistry Schemas => _registry;
 
     /// <summary>
-    /// How many subjects and different schemas there are, as far as this registry has read. Deleted ones do not count.
+    /// Counts the live subjects and distinct live schemas in memory, without catching up with the topic.
     /// </summary>
     public (int Subjects, int Schemas) Count()
     {
@@ -81,7 +81,7 @@ public sealed class RegistryServer : IAsyncDisposable
         new(registry, await StartHostAsync(
             listen, registry, logs ?? NullLoggerFactory.Instance, security), ownsRegistry: false);
 
-    /// <summary>Reads the topic, which is created where there is none, and then serves requests. Called once.</summary>
+    /// <summary>Creates the topic if it is missing, reads it, and then serves requests. Call it once.</summary>
     /// <inheritdoc cref="StartAsync" path="/param[@name='client']"/>
     public void Open(MilenaClient client) => _registry.Log.Open(client, createTopic: true);
 

@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry;
 
-/// <summary>The formats by the names of the API.</summary>
+/// <summary>Maps between the API's <c>schemaType</c> names and <see cref="SchemaFormat"/>.</summary>
 internal static class SchemaTypes
 {
     public const string Avro = "AVRO";

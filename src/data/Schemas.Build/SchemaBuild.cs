@@ -42,7 +42,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
         return !_log.HasErrors;
     }
 
-    /// <summary>Keeps the schemas as a new release, if they pass the comparison.</summary>
+    /// <summary>Saves the schemas as a new release, if they pass the compatibility check.</summary>
     /// <returns>False if an error was reported.</returns>
     public async Task<bool> ReleaseAsync()
     {

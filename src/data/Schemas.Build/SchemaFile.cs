@@ -51,7 +51,7 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
     public static string GetRelativeName(string folder, string path) =>
         System.IO.Path.GetRelativePath(folder, path).Replace('\\', '/');
 
-    /// <returns>Null for a file that is no schema.</returns>
+    /// <returns>Null if the file extension is not that of a schema.</returns>
     public static SchemaFormat? DetectFormat(string path) => System.IO.Path.GetExtension(path).ToUpperInvariant() switch
     {
         ".AVSC" => SchemaFormat.Avro,
@@ -60,8 +60,8 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
         _ => null,
     };
 
-    /// <param name="place">A path as in the messages of registries.</param>
-    /// <returns>Counted from 1.</returns>
+    /// <param name="place">A path within the schema, in the notation of a registry's error messages.</param>
+    /// <returns>The one-based line number.</returns>
     public int FindLineNumber(string place) =>
         (SchemaLocator.FindLine(Schema.Format == SchemaFormat.Protobuf, Text, place) ?? 0) + 1;
 
@@ -118,6 +118,7 @@ internal sealed partial record SchemaFile(string Path, string Name, string Text,
         return lineIndex + 1;
     }
 
+    /// <summary>Matches the location that starts an error message: "Line 12", or a path such as "#/fields/0".</summary>
     [GeneratedRegex(@"^(?:Line (?<line>[0-9]{1,9})|(?<path>#?/[^\s:]*))")]
     private static partial Regex PlaceInError();
 }

@@ -28,16 +28,17 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     {
         var (state, version) = await ReadVersionByIdAsync(context);
         var id = ResolveContextId(context, state);
-        // A client that sees only some of the id's subjects may get another version than the others.
+        // A client that may see only some of the id's subjects can get a different version than other clients.
+        // Such a response must not be cached.
         var isSameForAllClients = ChooseVersion(context, state, id, state.ById[id]).Key == version.Key;
-        var isFull = context.TakesFullResponses();
+        var wantsFullResponse = context.TakesFullResponses();
         int? maxId = context.GetQueryFlag("fetchMaxId") ? state.HighestIds.GetValueOrDefault(id.Context) : null;
-        var response = SchemaResponse.ForId(version, isFull) with
+        var response = SchemaResponse.ForId(version, wantsFullResponse) with
         {
             SchemaTags = context.FindTags(version),
             MaxId = maxId,
         };
-        if (isFull && context.GetQueryValue("subject") is not null)
+        if (wantsFullResponse && context.GetQueryValue("subject") is not null)
         {
             response = response with { Subject = version.Subject, Version = version.Version };
         }
@@ -101,7 +102,7 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
         var matchesPrefix = SubjectFilter.FromRequest(context);
         var withDeleted = context.GetQueryFlag("deleted");
         var latestOnly = context.GetQueryFlag("latestOnly");
-        var isFull = context.TakesFullResponses();
+        var wantsFullResponse = context.TakesFullResponses();
         var aliasCandidates = context.GetQueryFlag("aliases") ? state.Configs.Keys : [];
         var aliasesByTarget = aliasCandidates
             .Where(name => state.ResolveAlias(name) != name && matchesPrefix(name) && context.MaySee(name))
@@ -120,14 +121,14 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
             versions = versions.Where(version => HasRule(version, type));
         }
 
-        var responses = context.SelectPage(versions).Select(version => SchemaResponse.ForVersion(version, isFull) with
+        var responses = context.SelectPage(versions).Select(version => SchemaResponse.ForVersion(version, wantsFullResponse) with
         {
             Aliases = aliasesByTarget.Contains(version.Subject) ? [.. aliasesByTarget[version.Subject]] : null,
         });
         await context.WriteJsonAsync([.. responses], RegistryJson.Relaxed.IReadOnlyListSchemaResponse);
     }
 
-    /// <summary>Disabled rules count too.</summary>
+    /// <summary>Whether the version has a rule of the given type, enabled or not.</summary>
     public static bool HasRule(SchemaVersion version, string type)
     {
         if (version.RuleSet is not { ValueKind: JsonValueKind.Object } ruleSet)

@@ -15,8 +15,8 @@ internal sealed class ServerEndpoints(RegistryLog log)
         routes.Post("/", context => context.WriteTextAsync("{}"));
         routes.Get("/contexts", ListContextsAsync);
         routes.Delete("/contexts/{name}", DeleteContextAsync);
-        // Associations of topics with subjects: always none. Serializers ask for them first, and then use the topic's
-        // name.
+        // This registry stores no associations between topics and subjects. Serializers query them first, and fall back
+        // to the topic's name when the list is empty.
         routes.Get("/associations/subjects/{subject}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{resource}", WriteNoAssociationsAsync);
         routes.Get("/associations/resources/{namespace}/{resource}", WriteNoAssociationsAsync);

@@ -6,6 +6,7 @@ using Milena.Security;
 namespace Milena.SchemaRegistry.Api;
 
 /// <summary>Paths below <c>/config</c> and <c>/mode</c>.</summary>
+/// <remarks>A "level" is the scope of a setting: a subject, a context, or null for the default context.</remarks>
 internal sealed class SettingEndpoints(RegistryLog log)
 {
     public void Map(RegistryRoutes routes)

@@ -132,13 +132,13 @@ internal sealed class SubjectEndpoints(
     private async Task DeleteSubjectAsync(HttpContext context)
     {
         var permanent = context.GetQueryFlag("permanent");
-        IReadOnlyList<int>? earlierAttempt = null;
+        IReadOnlyList<int>? versionsOfEarlierAttempt = null;
         var deleted = await log.WriteAsync(
             state =>
             {
                 var change = Deletion.DeleteSubject(
-                    state, context.GetAuthorizedSubject(state, Operation.Delete), permanent, earlierAttempt);
-                earlierAttempt = change.Result;
+                    state, context.GetAuthorizedSubject(state, Operation.Delete), permanent, versionsOfEarlierAttempt);
+                versionsOfEarlierAttempt = change.Result;
                 return change;
             },
             context.RequestAborted,

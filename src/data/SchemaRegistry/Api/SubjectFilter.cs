@@ -4,8 +4,8 @@ using Milena.Http;
 namespace Milena.SchemaRegistry.Api;
 
 /// <summary>
-/// The subjects that <c>subjectPrefix</c> asks for: <c>:*:orders</c> means those of every context whose names begin
-/// with "orders".
+/// Builds the filter for the <c>subjectPrefix</c> query parameter. For example, <c>:*:orders</c> matches the subjects
+/// whose names begin with "orders", in any context.
 /// </summary>
 internal static class SubjectFilter
 {

@@ -11,8 +11,8 @@ namespace Milena.SchemaRegistry.Api;
 /// records.
 /// </summary>
 /// <remarks>
-/// Kafka's ACLs have no subjects. So the ACLs of the subject's topic apply, and those of the cluster for settings that
-/// belong to no single subject.
+/// Kafka's ACLs have no resource type for subjects, so the ACLs of the subject's topic apply. The cluster's ACLs apply
+/// to settings that belong to no single subject.
 /// </remarks>
 internal static class SubjectPermissions
 {
@@ -39,7 +39,7 @@ internal static class SubjectPermissions
     }
 
     /// <inheritdoc cref="GetAclResource" path="/param"/>
-    /// <exception cref="RejectedException">The client may not do that with it.</exception>
+    /// <exception cref="RejectedException">The client is denied the operation on the subject.</exception>
     public static void Require(this HttpContext context, Operation operation, string? subject)
     {
         if (context.Caller() is not null)
@@ -54,7 +54,7 @@ internal static class SubjectPermissions
     public static bool MaySee(this HttpCaller caller, string subject) =>
         caller.WouldAllow(Operation.Describe, GetAclResource(subject));
 
-    /// <summary>The versions with a schema that the client may see.</summary>
+    /// <summary>Filters the versions that share a schema id to those whose subject the client may see.</summary>
     /// <exception cref="RejectedException">The client may see none of them.</exception>
     public static ImmutableList<SchemaVersion> FilterVisibleVersions(
         this HttpContext context, ImmutableList<SchemaVersion> versions)

@@ -16,7 +16,10 @@ internal enum KeyAction
 /// <param name="Version">Null for all versions; <see cref="VersionNumber.Latest"/> for the newest.</param>
 internal sealed record DekPath(string Kek, string Subject, string Algorithm, int? Version);
 
-/// <summary>Finds keys, and decides their changes, with the error codes of Confluent's key registry. No I/O.</summary>
+/// <summary>
+/// Looks up key encryption keys (KEKs) and data encryption keys (DEKs), and computes the records that a change must
+/// write. Uses the error codes of Confluent's key registry. Does no I/O.
+/// </summary>
 /// <remarks>Every method throws a <see cref="RejectedException"/> for a request that it refuses.</remarks>
 internal static class KeyChanges
 {
@@ -92,11 +95,12 @@ internal static class KeyChanges
 
         RequireUnshared(request);
         var kek = request with { Shared = false, Ts = nowMs, Deleted = request.Deleted == true };
-        // A copy from another registry repeats a key to say that it was deleted or restored.
-        if (state.Keks.GetValueOrDefault(name) is { } old)
+        // A copy from another registry reports a deletion or restore by creating the same key again with the Deleted
+        // flag changed. Any other duplicate is an error.
+        if (state.Keks.GetValueOrDefault(name) is { } existing)
         {
-            var isSameKey = old.KmsType == kek.KmsType && old.KmsKeyId == kek.KmsKeyId;
-            if (!isSameKey || old.Deleted == kek.Deleted)
+            var isSameKey = existing.KmsType == kek.KmsType && existing.KmsKeyId == kek.KmsKeyId;
+            if (!isSameKey || existing.Deleted == kek.Deleted)
             {
                 throw CreateAlreadyExistsError(name);
             }
@@ -127,10 +131,10 @@ internal static class KeyChanges
 
         // The material of a version is never replaced: records that were encrypted with it would be lost.
         var path = new DekPath(dek.KekName!, dek.Subject!, dek.Algorithm, dek.Version);
-        if (FindDeks(state, path, withDeleted: true) is [var old])
+        if (FindDeks(state, path, withDeleted: true) is [var existing])
         {
-            var isSameKey = old.EncryptedKeyMaterial == dek.EncryptedKeyMaterial;
-            if (!isSameKey || old.Deleted == dek.Deleted)
+            var isSameKey = existing.EncryptedKeyMaterial == dek.EncryptedKeyMaterial;
+            if (!isSameKey || existing.Deleted == dek.Deleted)
             {
                 throw CreateAlreadyExistsError(dek.Subject!);
             }
@@ -139,6 +143,8 @@ internal static class KeyChanges
         return new(dek, [KeyState.RecordOf(dek)]);
     }
 
+    /// <summary>Soft-deletes, permanently deletes or restores a KEK.</summary>
+    /// <returns>A decision whose result is the number of changed keys, which is always 1.</returns>
     public static WriteDecision<int> ChangeKek(KeyState state, string name, KeyAction action)
     {
         var kek = FindKek(state, name, withDeleted: true);
@@ -167,7 +173,7 @@ internal static class KeyChanges
     }
 
     /// <param name="isRepeated">
-    /// Whether an earlier decision of this request may have been written in part, or whole.
+    /// Whether this is a retry, so an earlier attempt may already have written some or all of the records.
     /// </param>
     /// <returns>The number of versions.</returns>
     public static WriteDecision<int> ChangeDeks(KeyState state, DekPath path, KeyAction action, bool isRepeated)

@@ -1,8 +1,8 @@
 namespace Milena.SchemaRegistry.Keys;
 
 /// <summary>
-/// The encryption keys on their own topic. The first request for a key opens it, and the first key creates it.
-/// Thread-safe.
+/// Stores the encryption keys in a separate topic. The log is opened on first use, and the topic is created when the
+/// first key is written. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Keys cannot share the topic of the schemas. After a lost write race, every registry rewrites the affected record,
@@ -13,8 +13,8 @@ internal sealed class KeyLog(RegistryLog schemas, RegistryOptions options) : IAs
     private const string DayMs = "86400000";
 
     /// <summary>
-    /// Compaction runs daily. By default, a small topic would keep its first segment for a week, and the deleted keys
-    /// in it until enough other records follow.
+    /// Makes compaction run daily. With the defaults, a small topic would not roll its first segment for a week, and
+    /// deleted keys would stay on disk until enough other records were written.
     /// </summary>
     private static readonly Dictionary<string, string> Settings = new()
     {

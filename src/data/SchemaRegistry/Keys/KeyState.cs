@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Milena.SchemaRegistry.Keys;
 
 /// <summary>
-/// A key encryption key: the name of a key that stays in a key service. Requests, responses and the topic have this
-/// form.
+/// A key encryption key (KEK). It only names a key that stays in a key management service (KMS). Requests, responses
+/// and the topic's records all use this JSON shape.
 /// </summary>
 /// <param name="Ts">When it was registered, in milliseconds since 1970.</param>
 internal sealed record Kek(
@@ -18,7 +18,8 @@ internal sealed record Kek(
 }
 
 /// <summary>
-/// A data encryption key, encrypted with its <see cref="Kek"/>. Requests, responses and the topic have this form.
+/// A data encryption key (DEK), encrypted with its <see cref="Kek"/>. Requests, responses and the topic's records all
+/// use this JSON shape.
 /// </summary>
 /// <param name="EncryptedKeyMaterial">In base64.</param>
 /// <param name="Ts">When it was registered, in milliseconds since 1970. Serializers rotate keys by it.</param>
@@ -49,6 +50,7 @@ internal sealed record KeyState
     public ImmutableDictionary<(string Kek, string Subject), ImmutableList<Dek>> Deks { get; private init; } =
         ImmutableDictionary<(string, string), ImmutableList<Dek>>.Empty;
 
+    /// <summary>The record keys of all KEKs and DEKs.</summary>
     public IEnumerable<RecordKey> All =>
         Keks.Values.Select(kek => kek.Key).Concat(Deks.Values.SelectMany(deks => deks).Select(dek => dek.Key));
 

@@ -13,7 +13,8 @@ internal static partial class MirroredReads
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// The newest state, which has the schema if any registry has. Clients take "not found" as final.
+    /// Catches up with the topic and, if the schema is still missing, fetches it from the source registries. Every
+    /// source must be tried, because clients treat "not found" as final.
     /// </summary>
     /// <exception cref="RejectedException">The schema is not here, and a source does not respond.</exception>
     public static Task<RegistryState> ReadStateWithSchemaAsync(
@@ -33,8 +34,8 @@ internal static partial class MirroredReads
         log.ReadStateWithSchemaAsync(state => state.FindId(guid) is not null, $"schemas/guids/{guid}", cancellation);
 
     /// <summary>
-    /// Registers a schema. A new one is looked for at the sources first, so that it keeps the id and version that it
-    /// has there.
+    /// Registers a schema. If the schema is new here, first synchronizes with the source registries, so that a schema
+    /// that exists at a source keeps the source's id and version.
     /// </summary>
     /// <remarks>
     /// The registration proceeds if a source does not respond, because the new id cannot collide with the source's ids.
@@ -42,7 +43,7 @@ internal static partial class MirroredReads
     public static async Task<SchemaVersion> RegisterAsync(
         this RegistryLog log, Func<RegistryState, WriteDecision<SchemaVersion>> decide, CancellationToken cancellation)
     {
-        if (log.Options.Mirrors() is { Count: > 0 } mirrors && IsNew(await log.ReadAsync(cancellation)))
+        if (log.Options.Mirrors() is { Count: > 0 } mirrors && IsNewSchema(await log.ReadAsync(cancellation)))
         {
             var failure = await FetchFromSourcesAsync(mirrors, path: null, cancellation);
             if (failure is not null)
@@ -53,7 +54,7 @@ internal static partial class MirroredReads
 
         return await log.WriteAsync(decide, cancellation);
 
-        bool IsNew(RegistryState state)
+        bool IsNewSchema(RegistryState state)
         {
             try
             {
@@ -61,7 +62,7 @@ internal static partial class MirroredReads
             }
             catch (RejectedException e) when (e.Status is not (401 or 403))
             {
-                // The source may have the schema that it refers to, or the version that it is compatible with.
+                // Synchronizing may fix the rejection: the source may have a missing reference or a compatible version.
                 return true;
             }
         }

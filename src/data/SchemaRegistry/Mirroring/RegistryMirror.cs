@@ -14,7 +14,9 @@ namespace Milena.SchemaRegistry.Mirroring;
 /// </param>
 public sealed record SchemaNote(string Subject, string Text, bool IsConflict = false);
 
-/// <summary>Copies the schemas of another registry into this one, with their ids, and this one's back to it.</summary>
+/// <summary>
+/// Copies schemas from a source registry into this registry, preserving their ids, and copies local schemas back.
+/// </summary>
 /// <remarks>Each write is decided on the topic's newest state, so any number of nodes may copy at once.</remarks>
 public sealed class RegistryMirror
 {
@@ -22,8 +24,8 @@ public sealed class RegistryMirror
     internal const int FirstOwnId = 10_000_000;
 
     /// <summary>
-    /// The minimum distance of a new local id from the highest id, because the source counts on from the highest id
-    /// that it has imported.
+    /// The minimum distance between the highest id and a new local id. The source continues numbering from the highest
+    /// id that it has imported, so the ids right after that one must stay free.
     /// </summary>
     private const int IdGap = 10_000;
 
@@ -33,11 +35,11 @@ public sealed class RegistryMirror
     private readonly RemoteRegistry _source;
     private readonly SharedCall<bool> _sharedFetch;
 
-    /// <summary>The subjects at the source that are known not to be left in the import mode.</summary>
+    /// <summary>The source's subjects that have been checked for a leftover import mode, and are clear of it.</summary>
     private readonly HashSet<string> _subjectsOutOfImportMode = [];
 
     /// <param name="source">
-    /// Its base address is the other registry's, and ends with a slash. The caller disposes it.
+    /// A client whose base address is the source registry's URL, with a trailing slash. The caller disposes it.
     /// </param>
     public RegistryMirror(LocalRegistry registry, HttpClient source)
     {
@@ -53,9 +55,10 @@ public sealed class RegistryMirror
         });
     }
 
-    /// <summary>Copies what is new. One call at a time.</summary>
+    /// <summary>Copies new versions and changed settings. Must not be called concurrently.</summary>
     /// <param name="follows">
-    /// Whether the source decides about a subject: its settings and deletions are copied. New versions always are.
+    /// Whether the source is authoritative for a subject, so that its settings and deletions are copied too. New
+    /// versions are copied for every subject.
     /// </param>
     /// <param name="returns">Whether a subject's versions are written to the source; null to write nothing.</param>
     /// <exception cref="HttpRequestException">
@@ -93,10 +96,10 @@ public sealed class RegistryMirror
 
     /// <summary>The id for a new schema.</summary>
     /// <remarks>
-    /// The gap avoids the ids of a source that assigns them sequentially. The slot, which is the id's last four digits,
-    /// avoids those of a source that has a mirror itself.
+    /// Skipping <see cref="IdGap"/> ids avoids collisions with a source that assigns ids sequentially. Ending the id in
+    /// four digits specific to this cluster (its slot) avoids collisions with a source that also has a mirror.
     /// </remarks>
-    /// <param name="next">The id after the highest. Negative if all ids are taken, as is the result then.</param>
+    /// <param name="next">The highest id plus one. If all ids are used, this value and the result are negative.</param>
     internal static int NewId(int next, RegistryOptions options)
     {
         if (next < 0)
@@ -150,9 +153,9 @@ public sealed class RegistryMirror
         return copy;
     }
 
-    /// <returns>The number that the version has here.</returns>
-    /// <exception cref="RejectedException">Its id means another schema here.</exception>
-    private WriteDecision<int> DecideVersionCopy(RegistryState state, SchemaVersion version, Func<string, bool> follows)
+    /// <returns>The version number in this registry.</returns>
+    /// <exception cref="RejectedException">The version's id belongs to a different schema in this registry.</exception>
+    private WriteDecision<int> DecideVersionCopy(RegistryState state, SchemaVersion version, Func<string, bool> followsSource)
     {
         if (state.ById.GetValueOrDefault(new ContextId(SubjectName.ContextOf(version.Subject), version.Id))
             is [var localVersion, ..])
@@ -181,7 +184,7 @@ public sealed class RegistryMirror
         }
 
         var isNewlyDeleted = version.Deleted && number == version.Version && !localVersions[number].Deleted;
-        if (isNewlyDeleted && follows(version.Subject))
+        if (isNewlyDeleted && followsSource(version.Subject))
         {
             return CreateVersionWrite(localVersions[number] with { Deleted = true });
         }
@@ -216,7 +219,7 @@ public sealed class RegistryMirror
     }
 
     private async Task<List<SchemaNote>> CopyVersionsBackToSourceAsync(
-        IReadOnlyList<SchemaVersion> versions, Func<string, bool> returns, CancellationToken cancellation)
+        IReadOnlyList<SchemaVersion> versions, Func<string, bool> shouldCopyBack, CancellationToken cancellation)
     {
         var sourceSubjects = versions
             .GroupBy(version => version.Subject)
@@ -225,7 +228,7 @@ public sealed class RegistryMirror
         foreach (var (subject, sourceVersions) in sourceSubjects)
         {
             // An interrupted import may have left the subject in the import mode.
-            if (returns(subject) && !_subjectsOutOfImportMode.Contains(subject) && sourceVersions.Exists(HasLocalId))
+            if (shouldCopyBack(subject) && !_subjectsOutOfImportMode.Contains(subject) && sourceVersions.Exists(HasLocalId))
             {
                 await _source.EndImportAsync(subject, cancellation);
                 _subjectsOutOfImportMode.Add(subject);
@@ -235,7 +238,7 @@ public sealed class RegistryMirror
         var localVersions = _log.State.Subjects.Values.SelectMany(subject => subject.Values);
         var copy =
             new VersionCopy(localVersions, version => ImportAtSourceAsync(version, sourceSubjects, cancellation));
-        await copy.RunAsync(version => returns(version.Subject) && HasSharedId(version));
+        await copy.RunAsync(version => shouldCopyBack(version.Subject) && HasSharedId(version));
         return copy.Refused.ConvertAll(entry => new SchemaNote(
             entry.Version.Subject,
             $"The schema with the id {entry.Version.Id} does not go back to the source. {entry.Reason}",
@@ -287,12 +290,13 @@ public sealed class RegistryMirror
     private async Task<List<SchemaNote>> CopySettingsFromSourceAsync(
         IReadOnlyList<SchemaVersion> versions,
         IReadOnlyList<string> aliases,
-        Func<string, bool> follows,
+        Func<string, bool> followsSource,
         CancellationToken cancellation)
     {
         var notes = new List<SchemaNote>();
         var subjects = versions.Select(version => version.Subject).Concat(aliases).ToHashSet();
         var contexts = subjects.SelectMany(subject => SubjectName.LevelsOf(subject).Skip(1)).Append("").ToHashSet();
+        // Two levels are always present: the default context, and the level for all contexts.
         var usesOnlyDefaultContext = contexts.Count <= 2;
         if (usesOnlyDefaultContext)
         {
@@ -300,7 +304,7 @@ public sealed class RegistryMirror
             contexts = [""];
         }
 
-        var sourceSettings = await _source.ReadSettingsAsync(contexts.Concat(subjects).Where(follows), cancellation);
+        var sourceSettings = await _source.ReadSettingsAsync(contexts.Concat(subjects).Where(followsSource), cancellation);
         var widestFirst = sourceSettings
             .OrderBy(pair => pair.Key != SubjectName.AllContexts)
             .ThenBy(pair => pair.Key, StringComparer.Ordinal);
@@ -362,7 +366,7 @@ public sealed class RegistryMirror
         return new(true, isSame ? [] : change.Records);
     }
 
-    /// <summary>Names the lowest id of each context that may become a conflict.</summary>
+    /// <summary>Reports, for each context, the lowest local id that the source could still assign.</summary>
     private IEnumerable<SchemaNote> FindPotentialIdConflicts(IReadOnlyList<SchemaVersion> versions)
     {
         var highestSourceIds = versions.GroupBy(version => SubjectName.ContextOf(version.Subject))
@@ -372,19 +376,19 @@ public sealed class RegistryMirror
             .Where(pair => pair.Key.Id > highestSourceIds.GetValueOrDefault(pair.Key.Context));
         foreach (var context in idsAtRisk.GroupBy(pair => pair.Key.Context))
         {
-            var (id, holders) = context.MinBy(pair => pair.Key.Id);
+            var (id, versionsWithId) = context.MinBy(pair => pair.Key.Id);
             yield return new(
-                holders[0].Subject,
+                versionsWithId[0].Subject,
                 $"It has the id {id.Id}, which the source does not have, and may still give to another schema.");
         }
     }
 
     /// <summary>
-    /// Without the source's keys, records cannot be read here, and a writer would make another key under the same
-    /// version.
+    /// Reports subjects whose encryption keys exist only at the source. Without those keys, consumers here cannot
+    /// decrypt the records, and a producer would create a different key with the same version.
     /// </summary>
     private async Task<IEnumerable<SchemaNote>> FindMissingKeysAsync(
-        IReadOnlyList<SchemaVersion> versions, Func<string, bool> follows, CancellationToken cancellation)
+        IReadOnlyList<SchemaVersion> versions, Func<string, bool> followsSource, CancellationToken cancellation)
     {
         if (!versions.Any(
             version =>
@@ -393,12 +397,12 @@ public sealed class RegistryMirror
             return [];
         }
 
-        const string Text = "Its records are encrypted with keys that this registry lacks. A mirror copies no keys: copy them over HTTP.";
+        const string MissingKeysNote = "Its records are encrypted with keys that this registry lacks. A mirror copies no keys: copy them over HTTP.";
         var localKeys = await _keys.ReadAsync(cancellation);
         var sourceKeys = await _source.ListKeysAsync(cancellation);
         var missingKeys = sourceKeys.Where(key => !localKeys.Deks.ContainsKey(key));
         // The key of one owner's data is kept under subject@owner.
         var subjects = missingKeys.Select(key => key.Subject.Split('@', 2)[0]).Distinct();
-        return subjects.Where(follows).Select(subject => new SchemaNote(subject, Text, IsConflict: true));
+        return subjects.Where(followsSource).Select(subject => new SchemaNote(subject, MissingKeysNote, IsConflict: true));
     }
 }

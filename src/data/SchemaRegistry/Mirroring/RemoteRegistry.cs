@@ -8,12 +8,14 @@ using Milena.SchemaRegistry.Rules;
 
 namespace Milena.SchemaRegistry.Mirroring;
 
-/// <summary>A registry with Confluent's HTTP interface, as a mirror reads it and writes back to it.</summary>
-/// <remarks>All calls throw an <see cref="HttpRequestException"/> if it refuses or does not respond.</remarks>
-/// <param name="http">Its base address is the registry's, and ends with a slash.</param>
+/// <summary>The HTTP client with which a mirror reads from and writes to a Confluent-compatible registry.</summary>
+/// <remarks>
+/// All calls throw an <see cref="HttpRequestException"/> if the registry returns an error or does not respond.
+/// </remarks>
+/// <param name="http">A client whose base address is the registry's URL, with a trailing slash.</param>
 internal sealed class RemoteRegistry(HttpClient http)
 {
-    /// <summary>The most that Confluent's registry lists at once, unless it is set otherwise.</summary>
+    /// <summary>The default maximum page size of Confluent's registry.</summary>
     private const int PageSize = 1000;
     private const int MaxParallelRequests = 8;
 
@@ -22,7 +24,7 @@ internal sealed class RemoteRegistry(HttpClient http)
     public async Task<(IReadOnlyList<SchemaVersion> Versions, IReadOnlyList<string> Aliases)> ReadAsync(
         CancellationToken cancellation)
     {
-        // In this order, so that a version that is registered between the two lists does not look deleted.
+        // List the live versions last, so that a version registered between the two requests does not look deleted.
         if (await ListInAllContextsAsync("schemas?deleted=true&aliases=true", cancellation) is not { } all
             || await ListInAllContextsAsync("schemas?deleted=false", cancellation) is not { } live)
         {
@@ -40,7 +42,8 @@ internal sealed class RemoteRegistry(HttpClient http)
     }
 
     /// <summary>
-    /// Asks for one version, because a list of several pages may leave it out when an earlier one is deleted meanwhile.
+    /// Checks directly whether a version is live. A paged listing is not reliable for this: it can skip a version if an
+    /// earlier entry is deleted between two pages.
     /// </summary>
     public async Task<bool> IsLiveAsync(SchemaVersion version, CancellationToken cancellation) =>
         (await ListVersionNumbersAsync(version.Subject, withDeleted: false, cancellation)).Contains(version.Version);
@@ -62,7 +65,7 @@ internal sealed class RemoteRegistry(HttpClient http)
         return settings;
     }
 
-    /// <summary>The subjects that have data keys, with the keys that encrypt those.</summary>
+    /// <summary>Lists the subjects that have data keys, each with the name of its key encryption key (KEK).</summary>
     public async Task<List<(string Kek, string Subject)>> ListKeysAsync(CancellationToken cancellation)
     {
         const string Keks = "dek-registry/v1/keks";
@@ -119,7 +122,7 @@ internal sealed class RemoteRegistry(HttpClient http)
             }
             else
             {
-                await SendAsync(HttpMethod.Delete, modePath, null, CancellationToken.None);
+                await SendAsync(HttpMethod.Delete, modePath, body: null, CancellationToken.None);
             }
         }
     }
@@ -130,11 +133,11 @@ internal sealed class RemoteRegistry(HttpClient http)
         var modePath = $"mode/{UrlEncode(subject)}";
         if (await ReadModeAsync(modePath, cancellation) == Levels.Import)
         {
-            await SendAsync(HttpMethod.Delete, modePath, null, cancellation);
+            await SendAsync(HttpMethod.Delete, modePath, body: null, cancellation);
         }
     }
 
-    /// <returns>Null if the registry has no such thing.</returns>
+    /// <returns>Null if the registry has no such resource or route.</returns>
     public async Task<JsonNode?> FindAsync(string path, CancellationToken cancellation)
     {
         try
@@ -197,8 +200,8 @@ internal sealed class RemoteRegistry(HttpClient http)
     }
 
     /// <summary>
-    /// Lists across all contexts, or else without the wildcard: a registry without contexts treats it as a literal
-    /// prefix, and lists nothing.
+    /// Lists with the wildcard for all contexts, and retries without it if the result is empty. A registry that does
+    /// not support contexts treats the wildcard as a literal prefix, and so lists nothing.
     /// </summary>
     private async Task<List<JsonNode>?> ListInAllContextsAsync(string path, CancellationToken cancellation)
     {

@@ -4,16 +4,15 @@ using Milena.Schemas;
 namespace Milena.SchemaRegistry.Mirroring;
 
 /// <summary>
-/// One pass that copies versions from one registry to another, each after those that it refers to. It serves both
-/// directions.
+/// One pass that copies versions to a target registry, referenced versions first. Used for both directions of a mirror.
 /// </summary>
-/// <param name="all">The versions of the registry that is read.</param>
-/// <param name="put">
-/// Stores a version, and returns the number that it has in the other registry. Throws a rejection if that cannot be.
+/// <param name="sourceVersions">All versions of the registry to copy from.</param>
+/// <param name="storeVersion">
+/// Stores a version in the target registry and returns its number there, or throws a <see cref="RejectedException"/>.
 /// </param>
-internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVersion, Task<int>> put)
+internal sealed class VersionCopy(IEnumerable<SchemaVersion> sourceVersions, Func<SchemaVersion, Task<int>> storeVersion)
 {
-    private readonly Dictionary<SubjectVersion, SchemaVersion> _versions = all.ToDictionary(version => version.Key);
+    private readonly Dictionary<SubjectVersion, SchemaVersion> _versions = sourceVersions.ToDictionary(version => version.Key);
 
     /// <summary>The number of each version in the other registry; null if it was refused, or is being copied.</summary>
     private readonly Dictionary<SubjectVersion, int?> _targetNumbers = [];
@@ -27,19 +26,19 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
             .Select(pair => (pair.Key, pair.Value!.Value));
 
     /// <summary>
-    /// The number for a version among those of its subject in another registry. Records need the id, so a version whose
-    /// number belongs to another schema there takes the next free one.
+    /// Chooses a version's number in the target registry, and reports whether the version already exists there. If a
+    /// different schema has that number, the next free number is used: records depend only on the schema id.
     /// </summary>
     public static (int Number, bool IsThere) ChooseVersionNumber(
-        SchemaVersion version, IReadOnlyCollection<SchemaVersion> others)
+        SchemaVersion version, IReadOnlyCollection<SchemaVersion> targetVersions)
     {
-        var sameNumber = others.FirstOrDefault(other => other.Version == version.Version);
+        var sameNumber = targetVersions.FirstOrDefault(other => other.Version == version.Version);
         if (sameNumber?.Id == version.Id)
         {
             return (version.Version, IsThere: true);
         }
 
-        var sameId = others.Where(other => other.Id == version.Id).MaxBy(other => other.Version);
+        var sameId = targetVersions.Where(other => other.Id == version.Id).MaxBy(other => other.Version);
         var acceptsOtherNumber = sameNumber is not null || version.Deleted;
         if (sameId is not null && acceptsOtherNumber)
         {
@@ -51,12 +50,12 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
             return (version.Version, IsThere: false);
         }
 
-        return (others.Max(other => other.Version) + 1, IsThere: false);
+        return (targetVersions.Max(other => other.Version) + 1, IsThere: false);
     }
 
-    public async Task RunAsync(Func<SchemaVersion, bool> wanted)
+    public async Task RunAsync(Func<SchemaVersion, bool> shouldCopy)
     {
-        foreach (var version in _versions.Values.Where(wanted)
+        foreach (var version in _versions.Values.Where(shouldCopy)
             .OrderBy(version => version.Version)
             .ThenBy(version => version.Id))
         {
@@ -90,7 +89,7 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> all, Func<SchemaVer
         try
         {
             var copy = references.Count == 0 ? version : version with { References = references };
-            var number = await put(copy);
+            var number = await storeVersion(copy);
             _targetNumbers[version.Key] = number;
             return number;
         }

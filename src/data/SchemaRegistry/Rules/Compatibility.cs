@@ -3,7 +3,7 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Compares a new schema with registered ones, as the level of its subject asks for.</summary>
+/// <summary>Checks a new schema against registered versions, using the subject's compatibility level.</summary>
 internal sealed class Compatibility(SchemaReader reader)
 {
     public const string None = "NONE";
@@ -13,7 +13,7 @@ internal sealed class Compatibility(SchemaReader reader)
 
     private const string Transitive = "_TRANSITIVE";
 
-    /// <param name="previous">The oldest first. Levels that are not transitive compare with the last one alone.</param>
+    /// <param name="previous">The earlier versions, oldest first. Non-transitive levels check only the last.</param>
     /// <returns>The incompatibilities; empty if there are none.</returns>
     public IReadOnlyList<string> FindProblems(
         RegistryState state,
@@ -59,8 +59,8 @@ internal sealed class Compatibility(SchemaReader reader)
     private List<string> CompareWithVersion(
         RegistryState state, SubjectConfig config, ParsedSchema schema, SchemaVersion version)
     {
-        var old = reader.Read(state, version);
-        if (old.Format != schema.Format)
+        var oldSchema = reader.Read(state, version);
+        if (oldSchema.Format != schema.Format)
         {
             return
             [
@@ -75,12 +75,12 @@ internal sealed class Compatibility(SchemaReader reader)
         var problems = new List<string>();
         if (isFull || level.StartsWith(Backward, StringComparison.Ordinal))
         {
-            problems.AddRange(schema.FindProblemsReading(old, new ReadingCheck(Lenient: isLenient)));
+            problems.AddRange(schema.FindProblemsReading(oldSchema, new ReadingCheck(Lenient: isLenient)));
         }
 
         if (isFull || level.StartsWith(Forward, StringComparison.Ordinal))
         {
-            problems.AddRange(old.FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true, isLenient)));
+            problems.AddRange(oldSchema.FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true, isLenient)));
         }
 
         if (problems.Count > 0)

@@ -10,7 +10,7 @@ internal static class ContractShape
     private static readonly string[] MigrationModes = ["UPGRADE", "DOWNGRADE", "UPDOWN"];
     private static readonly string[] DataModes = ["WRITE", "READ", "WRITEREAD"];
 
-    /// <exception cref="Http.RejectedException">It has another shape than clients expect.</exception>
+    /// <exception cref="Http.RejectedException">The metadata does not have the structure that clients expect.</exception>
     public static void ValidateMetadata(JsonElement? metadata)
     {
         if (metadata is not { ValueKind: not JsonValueKind.Null } value)
@@ -106,6 +106,7 @@ internal static class ContractShape
                 $"The rule '{name}' has the mode {mode}. Rules in {list} have one of {string.Join(", ", modes)}.");
         }
 
+        // Several actions are separated by a comma. Only a rule that runs in both directions may have more than one.
         if (mode is not ("WRITEREAD" or "UPDOWN")
             && (FindString(rule, "onSuccess") + FindString(rule, "onFailure")).Contains(','))
         {

@@ -99,8 +99,8 @@ internal static class DataContract
         {
             if (list is JsonArray array)
             {
-                var kept = array.Where(node => node is not JsonObject rule || !names.Contains(GetRuleName(rule)));
-                ruleSet[kind] = CloneToArray(kept);
+                var remainingRules = array.Where(node => node is not JsonObject rule || !names.Contains(GetRuleName(rule)));
+                ruleSet[kind] = CloneToArray(remainingRules);
             }
         }
 

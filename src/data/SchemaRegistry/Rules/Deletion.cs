@@ -79,8 +79,8 @@ internal static class Deletion
 
     /// <exception cref="Http.RejectedException">Other schemas refer to the version.</exception>
     /// <remarks>
-    /// A soft-deleted referrer blocks a permanent deletion: records may still need it, and so the schemas that it
-    /// references.
+    /// Even a soft-deleted referrer blocks a permanent deletion. Existing records may still use the referrer, and
+    /// reading them requires every schema that it references.
     /// </remarks>
     public static void RequireNoReferrers(
         RegistryState state, SchemaVersion version, bool permanent, string? except = null)
@@ -96,8 +96,8 @@ internal static class Deletion
         new(RecordKey.Of(version.Key), RegistryState.ToBytes(version with { Deleted = true }));
 
     /// <summary>
-    /// The records that delete versions permanently. The highest ids are written first, or compaction would free the
-    /// ids of deleted schemas, which records may still carry.
+    /// Creates the records that delete versions permanently. The first record saves the highest ids. Without it, the ids
+    /// of deleted schemas could be reassigned after compaction, while existing data still carries them.
     /// </summary>
     public static List<KeyValuePair<RecordKey, byte[]?>> CreatePermanentDeleteRecords(
         RegistryState state, IEnumerable<SchemaVersion> versions) =>

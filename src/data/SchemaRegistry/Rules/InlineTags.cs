@@ -9,7 +9,7 @@ namespace Milena.SchemaRegistry.Rules;
 /// <remarks>
 /// Paths are those of Confluent's registry: <c>com.example.User.name</c> for a field in Avro,
 /// <c>object.address.object.street</c> in JSON Schema, where <c>object.definitions.Address.object</c> leads to a
-/// definition. In Protobuf, tags are options of its own, which are not read.
+/// definition. Protobuf schemas store tags as custom options, which this class does not support.
 /// </remarks>
 internal static class InlineTags
 {
@@ -19,7 +19,7 @@ internal static class InlineTags
     private const string AllTags = "*";
 
     /// <param name="wanted">Tags, or <c>*</c> for all.</param>
-    /// <returns>The records and fields that have one of them; null where none has.</returns>
+    /// <returns>The records and fields that have any of the wanted tags, or null if there are none.</returns>
     public static IReadOnlyList<EntityTags>? Find(SchemaFormat format, string text, IReadOnlyCollection<string> wanted)
     {
         if (format == SchemaFormat.Protobuf)
@@ -39,8 +39,8 @@ internal static class InlineTags
         return found.Count > 0 ? found : null;
     }
 
-    /// <returns>The text with other tags.</returns>
-    /// <exception cref="Http.RejectedException">A path leads nowhere, or the format is Protobuf.</exception>
+    /// <returns>The schema text with the tags added and removed.</returns>
+    /// <exception cref="Http.RejectedException">A path is not in the schema, or the format is Protobuf.</exception>
     public static string Change(
         SchemaFormat format, string text, IReadOnlyList<EntityTags>? added, IReadOnlyList<EntityTags>? removed)
     {

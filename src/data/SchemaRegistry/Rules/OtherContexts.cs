@@ -3,8 +3,8 @@ using Milena.Http;
 namespace Milena.SchemaRegistry.Rules;
 
 /// <summary>
-/// Looks for a subject without a context in the other contexts too, in the order of their names, as Confluent's
-/// registry does.
+/// Extends the lookup of an unqualified subject to all other contexts, in alphabetical order, as Confluent's registry
+/// does.
 /// </summary>
 internal static class OtherContexts
 {
@@ -22,8 +22,8 @@ internal static class OtherContexts
         return otherContexts.Select(context => $":{context}:{subject}").Where(state.Subjects.ContainsKey);
     }
 
-    /// <param name="find">Throws an error with the status 404 if a subject does not have what is looked for.</param>
-    /// <exception cref="RejectedException">No context has it. The error is that of the subject itself.</exception>
+    /// <param name="find">Looks up the version in one subject. Throws an error with status 404 if it is missing.</param>
+    /// <exception cref="RejectedException">No context has the version. The first lookup's error is rethrown.</exception>
     public static SchemaVersion Find(RegistryState state, string subject, Func<string, SchemaVersion> find)
     {
         try
@@ -41,7 +41,7 @@ internal static class OtherContexts
                 catch (RejectedException error)
                     when (IsNotFound(error) || error.ErrorCode == RegistryErrors.InvalidSchemaCode)
                 {
-                    // The references of a schema may be missing in that context. The next one may have it.
+                    // This context lacks the schema or its references. Try the next context.
                 }
             }
 
@@ -50,7 +50,8 @@ internal static class OtherContexts
     }
 
     /// <summary>
-    /// The id in the first context where a subject of this name has it; otherwise in the subject's own context.
+    /// Qualifies an id with the first context in which a subject of this name uses the id. Falls back to the subject's
+    /// own context.
     /// </summary>
     public static ContextId ResolveId(RegistryState state, string subject, int id)
     {
@@ -59,5 +60,6 @@ internal static class OtherContexts
         return new ContextId(SubjectName.ContextOf(owner ?? subject), id);
     }
 
+    // The first three digits of a five-digit error code are the HTTP status.
     private static bool IsNotFound(RejectedException error) => error.ErrorCode / 100 == 404;
 }

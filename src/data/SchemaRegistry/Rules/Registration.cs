@@ -9,14 +9,14 @@ namespace Milena.SchemaRegistry.Rules;
 /// <summary>
 /// Finds schemas under their subjects, and adds new versions. Decides only; <see cref="RegistryLog"/> writes.
 /// </summary>
-/// <param name="newId">The id of a new schema, given the one after the highest; null to take that one.</param>
+/// <param name="newId">Maps the next sequential id to the id to assign; null to assign ids sequentially.</param>
 internal sealed class Registration(SchemaReader reader, Compatibility compatibility, Func<int, int>? newId = null)
 {
     private const int MaxCachedSchemaChars = 64 << 10;
 
     /// <summary>
-    /// For each state and subject, the last registration that only repeated a version. Producers send the same request
-    /// at each start, and on the same state it has the same response, so its schema need not be parsed.
+    /// Caches, per state and subject, the last registration that matched an existing version. Producers repeat the same
+    /// request at every start. While the state is unchanged the response is too, so parsing can be skipped.
     /// </summary>
     private readonly ConditionalWeakTable<RegistryState, ConcurrentDictionary<string, Repetition>> _repeatedRegistrations = [];
 
@@ -29,7 +29,8 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
         RegistryState state, string subject, SchemaRequest request, bool normalize, bool force = false)
     {
         var originalRequest = request;
-        // Lists are compared by reference, and many clients send an empty one.
+        // Many clients send an empty reference list. Replace it with null, because the cache key compares lists by
+        // identity and would never match.
         var comparableRequest = request.References is [] ? request with { References = null } : request;
         var cacheKey = (Request: comparableRequest, Normalize: normalize);
         if (_repeatedRegistrations.TryGetValue(state, out var repeated)
@@ -330,7 +331,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
 
     /// <summary>
     /// An import keeps the text that was sent, because the guid is a hash of it and records may carry that guid. If the
-    /// id already has this schema in another spelling, that spelling stays: one id has one text.
+    /// id already has an equivalent schema with different formatting, the stored text wins: one id has one text.
     /// </summary>
     /// <remarks>
     /// A Protobuf descriptor in Base64 and a byte order mark are not kept, because clients could not parse them.
@@ -380,7 +381,7 @@ internal sealed class Registration(SchemaReader reader, Compatibility compatibil
     }
 
     /// <summary>
-    /// Whether a version has the same schema in another spelling. Other registries may order properties differently,
+    /// Whether a version has the same schema, written differently. Other registries may order properties differently,
     /// imported schemas are not normalized, and serializers send a schema with its references inlined.
     /// </summary>
     private bool HasEquivalentText(

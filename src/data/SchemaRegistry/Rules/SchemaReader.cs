@@ -3,7 +3,7 @@ using Milena.Schemas;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Parses schemas with those that they refer to. Registered ones are parsed once.</summary>
+/// <summary>Parses schemas together with their references, and caches the result for registered schemas.</summary>
 internal sealed class SchemaReader
 {
     public const string Resolved = "resolved";
@@ -28,7 +28,7 @@ internal sealed class SchemaReader
                 $"'{type}' is no schemaType. Give one of {string.Join(", ", SchemaTypes.All)}.");
         try
         {
-            // A registered schema must stay readable: brokers validate records with it.
+            // Registered schemas skip the memory reservation, which can fail: brokers need them to validate records.
             using var reservation = isRegistered ? null : Http.RequestMemory.ReserveForSchema(text);
             return ParsedSchema.Parse(
                 format, text, ResolveReferences(state, subject, references, [], depth: 0), isRegistered);

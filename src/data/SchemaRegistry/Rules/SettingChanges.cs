@@ -72,19 +72,19 @@ internal static class SettingChanges
     /// <exception cref="Http.RejectedException">Nothing was set for the subject, or the mode forbids it.</exception>
     public static WriteDecision<SubjectConfig> DeleteConfig(RegistryState state, string? subject)
     {
-        var old = state.Configs.GetValueOrDefault(subject ?? "");
-        if (old is null && subject is not null)
+        var previousConfig = state.Configs.GetValueOrDefault(subject ?? "");
+        if (previousConfig is null && subject is not null)
         {
             throw RegistryErrors.SubjectNotFound(subject);
         }
 
         Levels.RequireWritable(state, subject);
-        if (old is null)
+        if (previousConfig is null)
         {
             return new WriteDecision<SubjectConfig>(Levels.GetEffectiveConfig(state, null), []);
         }
 
-        return new WriteDecision<SubjectConfig>(old, [new(new RecordKey(RecordKey.Config, subject), null)]);
+        return new WriteDecision<SubjectConfig>(previousConfig, [new(new RecordKey(RecordKey.Config, subject), null)]);
     }
 
     /// <param name="force">Allows the import mode although schemas exist, whose ids may conflict.</param>
@@ -119,15 +119,15 @@ internal static class SettingChanges
     public static WriteDecision<string?> DeleteMode(RegistryState state, string? subject, bool recursive)
     {
         var level = subject ?? "";
-        var old = state.Modes.GetValueOrDefault(level)?.Mode;
-        if (old is null && subject is not null && !recursive)
+        var previousMode = state.Modes.GetValueOrDefault(level)?.Mode;
+        if (previousMode is null && subject is not null && !recursive)
         {
             throw RegistryErrors.SubjectNotFound(subject);
         }
 
         if (subject is null)
         {
-            old ??= Levels.ReadWrite;
+            previousMode ??= Levels.ReadWrite;
         }
 
         var deletedLevels = new List<string>();
@@ -147,7 +147,7 @@ internal static class SettingChanges
 
         var tombstones = deletedLevels.ConvertAll(
             deleted => new KeyValuePair<RecordKey, byte[]?>(RecordKey.ForLevel(RecordKey.Mode, deleted), null));
-        return new WriteDecision<string?>(old, tombstones);
+        return new WriteDecision<string?>(previousMode, tombstones);
     }
 
     private static SubjectConfig ApplyConfigRequest(SubjectConfig old, JsonElement request)

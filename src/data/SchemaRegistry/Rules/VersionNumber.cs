@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace Milena.SchemaRegistry.Rules;
 
-/// <summary>Versions in paths: a number from 1 on, or the newest by <c>latest</c> or <c>-1</c>.</summary>
+/// <summary>The version in a URL path: a positive number, or <c>latest</c> or <c>-1</c> for the newest.</summary>
 internal static class VersionNumber
 {
     public const int Latest = RegistryState.LatestVersion;
 
-    /// <exception cref="Http.RejectedException">It is neither.</exception>
+    /// <exception cref="Http.RejectedException">The text is not a valid version.</exception>
     public static int Parse(string text)
     {
         if (text.Equals("latest", StringComparison.OrdinalIgnoreCase))

@@ -6,9 +6,9 @@ namespace Milena.SchemaRegistry.Storage;
 /// A group commit: changes that share one lookup of the topic's end offset, and one write. No I/O; not thread-safe.
 /// </summary>
 /// <remarks>
-/// Each change is decided on the state that the changes before it will leave. So its response, even a rejection, is
-/// valid only if all their records take effect (see <see cref="TopicReplay"/>). Otherwise the change stays in the
-/// group, and is decided again.
+/// To "decide" a change is to compute its records and response. Each change is decided on the state that the earlier
+/// changes of the group will produce. Its response, even a rejection, is therefore valid only if all of their records
+/// take effect (see <see cref="TopicReplay"/>). Otherwise the change stays in the group and is decided again.
 /// </remarks>
 internal sealed class ChangeGroup
 {
@@ -32,8 +32,8 @@ internal sealed class ChangeGroup
     public int Writers => _decided.Count(entry => entry.Writes);
 
     /// <summary>
-    /// Begins a round. The state for it must be read after this call, or a change could miss what was acknowledged
-    /// before it came.
+    /// Begins a round (one cycle of read, decide and write) by taking changes from the queue. Read the state after this
+    /// call. Otherwise a change could miss a write that was acknowledged before the change arrived.
     /// </summary>
     public void BeginRound(ChannelReader<PendingChange> queue)
     {
@@ -45,15 +45,17 @@ internal sealed class ChangeGroup
         }
     }
 
-    /// <summary>Decides the changes in their order, and serves those before the first that has records.</summary>
+    /// <summary>
+    /// Decides the changes in order. Until one of them produces records, each change gets its response immediately.
+    /// </summary>
     /// <param name="maxBytes">
-    /// What the records of several changes may have together; null while there is no topic to write to.
+    /// The limit on the combined record size of several changes; null if the topic does not exist yet.
     /// </param>
     /// <returns>The records to write.</returns>
     public List<KeyValuePair<RecordKey, byte[]?>> Decide(RegistryState state, int? maxBytes)
     {
         var groupRecords = new List<KeyValuePair<RecordKey, byte[]?>>();
-        var applied = 0;
+        var appliedRecordCount = 0;
         var bytes = 0L;
         foreach (var change in _changes)
         {
@@ -62,9 +64,9 @@ internal sealed class ChangeGroup
                 break;
             }
 
-            for (; applied < groupRecords.Count; applied++)
+            for (; appliedRecordCount < groupRecords.Count; appliedRecordCount++)
             {
-                state = state.ApplyRecord(groupRecords[applied].Key, groupRecords[applied].Value);
+                state = state.ApplyRecord(groupRecords[appliedRecordCount].Key, groupRecords[appliedRecordCount].Value);
             }
 
             var records = change.Decide(state);

@@ -25,28 +25,28 @@ internal static class ClusterDiagnosis
         Func<CancellationToken, Task<T>> work,
         CancellationToken cancellation)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var working = work(ending.Token);
+        using var workCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var workTask = work(workCancellation.Token);
         string? failure = null;
         var failedChecks = 0;
         while (failedChecks < MaxFailedChecks && !cancellation.IsCancellationRequested)
         {
-            await ((Task)working)
-                .WaitAsync(CheckInterval, options.Time, ending.Token)
+            await ((Task)workTask)
+                .WaitAsync(CheckInterval, options.Time, workCancellation.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (working.IsCompleted)
+            if (workTask.IsCompleted)
             {
-                return await working;
+                return await workTask;
             }
 
-            failure = await FindClusterProblemAsync(client, options.Topic, options.Time, ending.Token);
+            failure = await FindClusterProblemAsync(client, options.Topic, options.Time, workCancellation.Token);
             failedChecks = failure is null ? 0 : failedChecks + 1;
         }
 
-        await ending.CancelAsync();
+        await workCancellation.CancelAsync();
         try
         {
-            return await working;
+            return await workTask;
         }
         catch (OperationCanceledException e) when (failure is not null)
         {
@@ -54,15 +54,15 @@ internal static class ClusterDiagnosis
         }
     }
 
-    /// <returns>A sentence; null where nothing is wrong.</returns>
+    /// <returns>A description of the problem, or null if none was found.</returns>
     private static async Task<string?> FindClusterProblemAsync(
         MilenaClient client, string topic, TimeProvider time, CancellationToken cancellation)
     {
         var hasLeader = true;
         var brokerResponds = IsAnsweredInTimeAsync(
-            ending => client.Admin.DescribeClusterAsync(cancellation: ending), time, cancellation);
+            token => client.Admin.DescribeClusterAsync(cancellation: token), time, cancellation);
         var controllerResponds = IsAnsweredInTimeAsync(
-            ending => client.Admin.DescribeQuorumAsync(ending), time, cancellation);
+            token => client.Admin.DescribeQuorumAsync(token), time, cancellation);
         await Task.WhenAll(
             brokerResponds, controllerResponds, IsAnsweredInTimeAsync(CheckLeadersAsync, time, cancellation));
         if (!await brokerResponds)
@@ -77,9 +77,9 @@ internal static class ClusterDiagnosis
 
         return hasLeader ? null : $"The topic {topic} has no leader: the brokers that hold it do not run.";
 
-        async Task CheckLeadersAsync(CancellationToken ending)
+        async Task CheckLeadersAsync(CancellationToken token)
         {
-            var description = await client.Admin.DescribeTopicAsync(topic, cancellation: ending);
+            var description = await client.Admin.DescribeTopicAsync(topic, cancellation: token);
             hasLeader = description.Partitions.All(partition => partition.Leader is not null);
         }
     }
@@ -100,6 +100,7 @@ internal static class ClusterDiagnosis
         }
         catch (OperationCanceledException)
         {
+            // Cancellation by the caller is not a timeout, so it does not count against the cluster.
             return cancellation.IsCancellationRequested;
         }
     }

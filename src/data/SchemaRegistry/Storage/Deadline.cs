@@ -6,10 +6,10 @@ internal sealed class Deadline : IDisposable
     private readonly CancellationTokenSource _timeout;
     private readonly CancellationTokenSource _linked;
 
-    public Deadline(TimeSpan timeout, TimeProvider time, params ReadOnlySpan<CancellationToken> others)
+    public Deadline(TimeSpan timeout, TimeProvider time, params ReadOnlySpan<CancellationToken> linkedTokens)
     {
         _timeout = new CancellationTokenSource(timeout, time);
-        _linked = CancellationTokenSource.CreateLinkedTokenSource([_timeout.Token, .. others]);
+        _linked = CancellationTokenSource.CreateLinkedTokenSource([_timeout.Token, .. linkedTokens]);
     }
 
     public CancellationToken Token => _linked.Token;

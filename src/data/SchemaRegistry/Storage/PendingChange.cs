@@ -14,7 +14,8 @@ internal sealed class PendingChange(Func<RegistryState, IReadOnlyList<KeyValuePa
     private bool _isSent;
 
     /// <summary>
-    /// Whether the change must be decided on a written state, because each decision of it builds on its earlier ones.
+    /// Whether the change must be decided on a state without pending records of other changes. This is needed when a
+    /// retry builds on the result of the previous attempt.
     /// </summary>
     public bool NeedsWrittenState { get; init; }
 
@@ -53,7 +54,7 @@ internal sealed class PendingChange(Func<RegistryState, IReadOnlyList<KeyValuePa
         }
     }
 
-    /// <summary>Makes the last decision the response, which may be a rejection.</summary>
+    /// <summary>Completes <see cref="Done"/> with the outcome of the last call to <see cref="Decide"/>.</summary>
     public void Respond()
     {
         if (_error is null)

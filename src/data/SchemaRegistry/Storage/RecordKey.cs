@@ -4,7 +4,8 @@ using System.Text.Json.Serialization;
 namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>
-/// The key of a record in <c>_schemas</c>, as Confluent's registry writes it: compaction compares the bytes.
+/// The key of a record in <c>_schemas</c>. It is serialized exactly as Confluent's registry does, because compaction
+/// compares keys byte by byte.
 /// </summary>
 /// <remarks>
 /// <code>

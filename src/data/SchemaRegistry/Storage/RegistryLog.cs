@@ -9,11 +9,11 @@ namespace Milena.SchemaRegistry.Storage;
 /// <summary>The decision on a request: its response, and the records that must be written for it.</summary>
 internal readonly record struct WriteDecision<T>(T Result, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Records);
 
-/// <summary>The registry's contents on its topic: reads them, and changes them. Safe for several threads.</summary>
+/// <summary>Reads and changes the registry's state, which is stored in a topic. Thread-safe.</summary>
 /// <remarks>
 /// A write is acknowledged when this registry has read it back. Other registries may run on the same topic: see
 /// <see cref="TopicReplay"/>. While the cluster does not respond, reads are served from memory, and writes fail. When
-/// the topic is deleted, its contents are written to the one that takes its place.
+/// the topic is deleted, the registry creates it again and restores the contents from memory.
 /// </remarks>
 internal sealed partial class RegistryLog : IAsyncDisposable
 {
@@ -37,7 +37,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private readonly Channel<PendingChange> _changes = Channel.CreateUnbounded<PendingChange>(
         new UnboundedChannelOptions { SingleReader = true });
 
-    /// <summary>A field, so that its changes outlive a failure of the loop that writes them.</summary>
+    /// <summary>Kept in a field so that pending changes survive a restart of the write loop.</summary>
     private readonly ChangeGroup _group = new();
 
     private readonly SemaphoreSlim _writeLock = new(1);
@@ -48,7 +48,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private Task _running = Task.CompletedTask;
     private bool _createsTopic;
     private Task _oldReaderDisposals = Task.CompletedTask;
-    private volatile Source _source = new(null, null);
+    private volatile Source _source = new(Reader: null, Lost: null);
     private volatile TaskCompletionSource _watchWakeUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isClusterUnresponsive;
 
@@ -65,11 +65,11 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     public RegistryOptions Options => _options;
 
     /// <summary>
-    /// The state as far as this registry has read. Sufficient for facts that never change, such as the schema of an id.
+    /// The state in memory, which may be stale. Sufficient for facts that never change, such as the schema of an id.
     /// </summary>
     public RegistryState State => _source.State;
 
-    /// <summary>Starts reading the topic. Earlier calls wait until then.</summary>
+    /// <summary>Starts reading the topic. Reads and writes that were requested earlier wait for this call.</summary>
     /// <param name="createTopic">
     /// Whether a missing topic is created now. Otherwise the first write creates it, in this registry or in another
     /// one.
@@ -242,7 +242,10 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         return await CatchUpAsync(deadline.Token);
     }
 
-    /// <summary>Writes the changes in rounds. Those that arrive during a round share the next one.</summary>
+    /// <summary>
+    /// The write loop. Each iteration (a round) commits one group of changes. Changes that arrive during a round are
+    /// written together in the next round.
+    /// </summary>
     private async Task WriteChangesAsync()
     {
         var lostRaces = 0;
@@ -254,16 +257,16 @@ internal sealed partial class RegistryLog : IAsyncDisposable
                 return;
             }
 
-            // Let the requests that wait for a thread join first.
+            // Yield, so that requests still queued for a thread can add their changes to this round.
             await Task.Yield();
             _stopping.Token.ThrowIfCancellationRequested();
             _group.BeginRound(_changes.Reader);
             using var deadline = new Deadline(_options.WriteTimeout, _options.Time, _stopping.Token);
             try
             {
-                var hasWon =
+                var hasWonRace =
                     await ClusterDiagnosis.RunWithDiagnosisAsync(_client!, _options, WriteGroupAsync, deadline.Token);
-                lostRaces = hasWon ? 0 : lostRaces + 1;
+                lostRaces = hasWonRace ? 0 : lostRaces + 1;
             }
             catch (Exception e)
             {
@@ -474,14 +477,14 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             var state = await ClusterDiagnosis.RunWithDiagnosisAsync(
                 _client!,
                 _options,
-                async ending =>
+                async token =>
                 {
-                    if (createTopic && await SchemasTopic.FindIdAsync(_client!, _options.Topic, ending) is null)
+                    if (createTopic && await SchemasTopic.FindIdAsync(_client!, _options.Topic, token) is null)
                     {
-                        await SchemasTopic.CreateAsync(_client!, _options, ending);
+                        await SchemasTopic.CreateAsync(_client!, _options, token);
                     }
 
-                    return await CatchUpAsync(ending);
+                    return await CatchUpAsync(token);
                 },
                 deadline.Token);
             if (_isClusterUnresponsive)
@@ -520,8 +523,8 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <summary>
-    /// Asks for a round, which corrects the unsettled keys. The registry that lost the race does this too, unless it
-    /// has stopped.
+    /// Queues an empty change to trigger a write round, which rewrites the <see cref="TopicReplay.Unsettled"/> keys.
+    /// The registry that lost the write race normally does that, but it may have stopped.
     /// </summary>
     private void RequestUnsettledKeyRewrite() => _changes.Writer.TryWrite(new PendingChange(_ => []));
 

@@ -24,7 +24,7 @@ internal sealed record RegistryState
     public ImmutableSortedDictionary<string, ImmutableSortedDictionary<int, SchemaVersion>> Subjects { get; init; } =
         ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<int, SchemaVersion>>(StringComparer.Ordinal);
 
-    /// <summary>The versions that have each id, deleted ones too. All have the same schema.</summary>
+    /// <summary>The versions by schema id, including soft-deleted ones. Versions with one id share one schema.</summary>
     public ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>> ById { get; init; } =
         ImmutableDictionary<ContextId, ImmutableList<SchemaVersion>>.Empty;
 
@@ -32,6 +32,7 @@ internal sealed record RegistryState
     public ImmutableDictionary<SchemaFingerprint, int> Ids { get; init; } =
         ImmutableDictionary<SchemaFingerprint, int>.Empty;
 
+    /// <summary>The highest schema id ever used, by context.</summary>
     public ImmutableDictionary<string, int> HighestIds { get; init; } = ImmutableDictionary<string, int>.Empty;
 
     /// <summary>
@@ -40,14 +41,14 @@ internal sealed record RegistryState
     public ImmutableDictionary<string, SubjectConfig> Configs { get; init; } =
         ImmutableDictionary<string, SubjectConfig>.Empty;
 
-    /// <summary>As <see cref="Configs"/>.</summary>
+    /// <summary>Keyed in the same way as <see cref="Configs"/>.</summary>
     public ImmutableDictionary<string, SubjectMode> Modes { get; init; } =
         ImmutableDictionary<string, SubjectMode>.Empty;
 
-    /// <summary>Only the state of the keys' topic has any, and it has nothing else.</summary>
+    /// <summary>The encryption keys. They have a separate topic, so a state holds either keys or schemas.</summary>
     public KeyState Keys { get; init; } = KeyState.Empty;
 
-    /// <summary>Whether there is nothing that a topic would have to keep.</summary>
+    /// <summary>Whether the state has nothing to persist.</summary>
     public bool IsEmpty =>
         Subjects.IsEmpty && HighestIds.IsEmpty && Configs.IsEmpty && Modes.IsEmpty && Keys.Keks.IsEmpty;
 
@@ -114,7 +115,7 @@ internal sealed record RegistryState
     }
 
     /// <summary>
-    /// The subject that requests for a name are about: the setting <c>alias</c> may name another one.
+    /// Returns the target of the subject's <c>alias</c> setting, or the subject itself if it has no alias.
     /// </summary>
     public string ResolveAlias(string subject)
     {
@@ -126,7 +127,7 @@ internal sealed record RegistryState
         return subject;
     }
 
-    /// <summary>The value that the topic should hold last under a key; null for a tombstone.</summary>
+    /// <summary>Serializes this state's current value for a record key; null means a tombstone.</summary>
     public byte[]? SerializeValue(RecordKey key) => key.KeyType switch
     {
         RecordKey.Schema when VersionsOf(key.Subject!).TryGetValue(key.Version!.Value, out var version) =>

@@ -57,7 +57,7 @@ internal sealed record SubjectConfig(
 
     public bool? ValidateFields { get; init; }
 
-    /// <summary>Serializers read it. The registry runs no rules.</summary>
+    /// <summary>Only stored for serializers to read. The registry itself does not run rules.</summary>
     public bool? ValidateRules { get; init; }
 
     public JsonElement? DefaultMetadata { get; init; }
@@ -86,5 +86,5 @@ internal sealed record SubjectMode(string? Subject, [property: JsonRequired] str
 /// </summary>
 internal sealed record DeletedSubject([property: JsonRequired] string Subject, int Version);
 
-/// <summary>The highest id that each context has ever used, so that a deletion frees none.</summary>
+/// <summary>The highest id ever used in each context. Stored so that ids of deleted schemas are not reused.</summary>
 internal sealed record UsedIds([property: JsonRequired] IReadOnlyDictionary<string, int> HighestIds);

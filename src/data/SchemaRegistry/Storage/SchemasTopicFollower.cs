@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>
-/// Keeps the state that one topic holds, and writes to it. Another topic of the same name needs another reader.
+/// Replays one topic into a state, and appends to that topic. A recreated topic needs a new instance.
 /// </summary>
 /// <remarks>Thread-safe, except for <see cref="AppendAsync"/>.</remarks>
 internal sealed partial class SchemasTopicFollower : IAsyncDisposable
@@ -21,16 +21,16 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
 
     /// <param name="topicId">Empty in clusters without topic ids.</param>
     /// <param name="maxBytes">The largest record that the topic takes.</param>
-    /// <param name="unsettled">
+    /// <param name="onUnsettledKey">
     /// Called when compaction would keep a record that lost a write race. The next <see cref="AppendAsync"/> corrects
     /// that.
     /// </param>
     public SchemasTopicFollower(
-        MilenaClient client, Guid topicId, int maxBytes, RegistryOptions options, ILogger logger, Action unsettled)
+        MilenaClient client, Guid topicId, int maxBytes, RegistryOptions options, ILogger logger, Action onUnsettledKey)
     {
         MaxGroupBytes = maxBytes / 4;
         _logger = logger;
-        _onUnsettledKey = unsettled;
+        _onUnsettledKey = onUnsettledKey;
         _partition = new TopicPartition(options.Topic, 0);
         _replay = new TopicReplay(topicId);
         _producer = client.CreateProducer(
@@ -54,19 +54,19 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     public Guid TopicId => _follower.TopicId;
 
     /// <summary>
-    /// What the records of several changes may have together. It is well below the topic's limit, so that a record that
-    /// the broker refuses for its size is sent without the records of other changes.
+    /// The limit on the combined record size of a <see cref="ChangeGroup"/>. It is well below the topic's limit, so an
+    /// oversized record is always sent without other changes, and its rejection fails only its own change.
     /// </summary>
     public int MaxGroupBytes { get; }
 
     /// <summary>Completes when the topic was replaced by another of the same name.</summary>
     public Task Ended => _follower.Ended;
 
-    /// <summary>The state as far as the topic is read.</summary>
+    /// <summary>The state after the last record that was read.</summary>
     public RegistryState State => _state;
 
     /// <summary>Reads up to the end that the topic has now.</summary>
-    /// <exception cref="ClientException">The topic does not respond, or there is another one of its name.</exception>
+    /// <exception cref="ClientException">The topic is unavailable, or was deleted and recreated.</exception>
     public async Task<RegistryState> CatchUpAsync(CancellationToken cancellation)
     {
         var endOffsets = await _follower.GetEndOffsetsAsync(pastOpenTransactions: true, cancellation);
@@ -76,11 +76,11 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
 
     /// <summary>Writes records that were decided on a state, and reads them back. One call at a time.</summary>
     /// <returns>
-    /// How many of the records have taken effect, from the first on. Those that follow another registry's write have
-    /// not. Negative if that write came before the corrections of unsettled keys.
+    /// The number of leading records that took effect. Records that land after another registry's write are ignored.
+    /// Negative if even some of the preceding rewrites of <see cref="TopicReplay.Unsettled"/> keys were ignored.
     /// </returns>
     /// <exception cref="ClientException">
-    /// The cluster refuses the records, or there is another topic of this name.
+    /// The cluster rejects the records, or the topic was deleted and recreated.
     /// </exception>
     public async Task<int> AppendAsync(
         RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
@@ -96,9 +96,9 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         }
 
         var positions = await _follower.RunUnlessEndedAsync(
-            ending => Task.WhenAll(
+            token => Task.WhenAll(
                 batch.Select(
-                    (record, index) => SendRecordAsync(record.Key, record.Value, state.NextOffset + index, ending))),
+                    (record, index) => SendRecordAsync(record.Key, record.Value, state.NextOffset + index, token))),
             cancellation);
         await _follower.WaitAsync([new(_partition, positions[^1].Offset + 1)], cancellation);
         var atExpectedOffsets = positions.TakeWhile((position, index) => position.Offset == state.NextOffset + index);

@@ -1,8 +1,8 @@
 namespace Milena.SchemaRegistry.Storage;
 
 /// <summary>
-/// Lets concurrent callers share a call. Each gets the result of a call that began after it asked, never of one under
-/// way.
+/// Lets concurrent callers share one call. A caller never joins a call that is already running, so its result is always
+/// from a call that started after it joined.
 /// </summary>
 internal sealed class SharedCall<T>(Func<Task<T>> call)
 {
@@ -25,7 +25,7 @@ internal sealed class SharedCall<T>(Func<Task<T>> call)
         // An error of the previous call is reported to that call's own callers.
         await previousCall.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // Leave the lock of JoinAsync, and let the requests that wait for a thread join first.
+        // Yield to get out of the lock in JoinAsync, and so that requests still queued for a thread can join this call.
         await Task.Yield();
         lock (_lock)
         {

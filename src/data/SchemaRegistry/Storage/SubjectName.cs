@@ -11,7 +11,7 @@ internal static class SubjectName
     /// <summary>Settings under this name apply to every context that has none of its own.</summary>
     public const string AllContexts = ":.__GLOBAL:";
 
-    /// <summary>Stands for every context where a prefix is asked for.</summary>
+    /// <summary>The wildcard that matches every context in a subject prefix.</summary>
     public const string AnyContext = ":*:";
 
     private const string ContextPrefix = ":.";
@@ -21,9 +21,9 @@ internal static class SubjectName
     public static string WithoutContext(string subject) => SplitContextAndName(subject).Name;
 
     /// <summary>
-    /// Where settings for a subject are looked up: its own, those of its context, and those of all contexts.
+    /// The levels at which a subject's settings are looked up, in order: the subject, its context, and all contexts.
     /// </summary>
-    /// <param name="subject">Or a context; empty for the default one.</param>
+    /// <param name="subject">A subject or a context; empty for the default context.</param>
     public static IEnumerable<string> LevelsOf(string subject)
     {
         var (context, _) = SplitContextAndName(subject);
@@ -36,7 +36,7 @@ internal static class SubjectName
     public static bool IsWithin(string subject, string level) => LevelsOf(subject).Contains(level);
 
     /// <summary>
-    /// Resolves a name that a subject uses for another subject: in the same context, unless the name has its own.
+    /// Qualifies <paramref name="other"/> with the context of <paramref name="subject"/>, unless it already has one.
     /// </summary>
     public static string ResolveRelativeTo(string subject, string other)
     {
@@ -44,7 +44,7 @@ internal static class SubjectName
         return context == DefaultContext ? other : Qualify(context, other);
     }
 
-    /// <summary>Puts a name into the context that a path names, and takes off the prefix of the default one.</summary>
+    /// <summary>Qualifies a subject with the URL's context. A subject in the default context gets no prefix.</summary>
     /// <param name="context">As in <c>/contexts/{context}/...</c>; null where the path has none.</param>
     /// <exception cref="Http.RejectedException">The context's name has a colon.</exception>
     public static string Qualify(string? context, string subject)

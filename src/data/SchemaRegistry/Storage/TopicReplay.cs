@@ -11,18 +11,18 @@ namespace Milena.SchemaRegistry.Storage;
 /// </summary>
 /// <remarks>
 /// Several registries may write at once, and brokers have no conditional append. So each record carries the offset that
-/// its writer expects for it. If it got another offset, its writer did not know the record before it, and every reader
-/// ignores it: the first of two writers wins, and the other decides again.
+/// its writer expects it to get. If the record lands at a different offset, the writer had not seen the preceding record,
+/// so every reader ignores the new one. The first of two writers wins, and the second retries on the new state.
 /// <code>
 /// offset   7           8           9
 /// writer   A           B           B
 /// expects  7           7           9
 ///          applied     ignored     applied
 /// </code>
-/// The record's own offset shows this, so compaction does not change the outcome. But compaction keeps the last record
-/// of a key, which may be an ignored one. Such a key is <see cref="Unsettled"/> until a registry has written its true
-/// value again. The header also names the topic: in a copy, whose offsets differ, all records are applied, as are those
-/// that Confluent's registry writes.
+/// The check needs only the record itself, so compaction does not change its result. However, compaction keeps the last
+/// record of a key, which may be an ignored one. Such a key is in <see cref="Unsettled"/> until a registry rewrites its
+/// correct value. The header also holds the topic id, so that the check is skipped in a copy of the topic, where offsets
+/// differ. Records without the header, such as those of Confluent's registry, are always applied.
 /// </remarks>
 /// <param name="topicId">The topic that is read.</param>
 internal sealed class TopicReplay(Guid topicId)
@@ -39,7 +39,7 @@ internal sealed class TopicReplay(Guid topicId)
     /// <summary>The keys whose last record was ignored, because it lost a write race.</summary>
     public ImmutableHashSet<RecordKey> Unsettled { get; private set; } = [];
 
-    /// <summary>The bytes under which the topic has a key.</summary>
+    /// <summary>Serializes a key exactly as it already appears in the topic, so that compaction matches it.</summary>
     public byte[] GetKeyBytes(RecordKey key) => _nonCanonicalKeyBytes.GetValueOrDefault(key) ?? key.ToBytes();
 
     public KeyValuePair<string, byte[]?> CreateExpectedOffsetHeader(long offset) =>

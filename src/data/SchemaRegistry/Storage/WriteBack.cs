@@ -37,8 +37,8 @@ internal sealed record WriteBack(IReadOnlyList<KeyValuePair<RecordKey, byte[]?>>
     private static Presence GetPresence(SchemaVersion version, RegistryState present)
     {
         var hasId = present.ById.TryGetValue(
-            new ContextId(SubjectName.ContextOf(version.Subject), version.Id), out var others);
-        var isIdTaken = hasId && SchemaFingerprint.Of(others![0]) != SchemaFingerprint.Of(version);
+            new ContextId(SubjectName.ContextOf(version.Subject), version.Id), out var versionsWithId);
+        var isIdTaken = hasId && SchemaFingerprint.Of(versionsWithId![0]) != SchemaFingerprint.Of(version);
         var existing = present.VersionsOf(version.Subject).GetValueOrDefault(version.Version);
         var isNumberTaken = existing is not null && existing.Id != version.Id;
         if (isIdTaken || isNumberTaken)

@@ -4,10 +4,10 @@ using System.Text.RegularExpressions;
 namespace Milena.Schemas.Build.Checking;
 
 /// <summary>
-/// A problem between two versions, with the name of the field that has it. Registries name only a path with numbers.
+/// An incompatibility between two schema versions, with the affected field's name. Registries report only a numeric path.
 /// </summary>
-/// <param name="Name">With the fields around it, as in <c>address.zip</c>; empty for the schema's root.</param>
-/// <param name="Place">The path in the new schema, as far as the new schema has the field.</param>
+/// <param name="Name">The dotted field name, such as <c>address.zip</c>; empty for the schema's root.</param>
+/// <param name="Place">The field's path in the new schema, or as much of that path as exists there.</param>
 internal sealed record BrokenField(string Name, string Place, Incompatibility Problem)
 {
     public static IEnumerable<BrokenField> Find(ParsedSchema current, ParsedSchema old, ReadingCheck check)
@@ -60,10 +60,10 @@ internal sealed record BrokenField(string Name, string Place, Incompatibility Pr
     }
 
     /// <summary>
-    /// Follows each problem's path through both schemas, and on into the branch of a union, where a registry's path
-    /// ends.
+    /// Follows each problem's path through both schemas. A registry's path stops at a union, so this method continues
+    /// into the matching branch to find the actual field.
     /// </summary>
-    /// <param name="visited">The pairs that were compared, so that recursive types end.</param>
+    /// <param name="visited">The type pairs already compared. Prevents endless recursion on recursive types.</param>
     private static IEnumerable<BrokenField> FindBrokenAvroFields(
         Side reader, Side writer, string name, ReadingCheck check, HashSet<(AvroType, AvroType)> visited)
     {

@@ -1,9 +1,9 @@
 namespace Milena.Schemas.Build.Checking;
 
-/// <param name="Name">How messages call the version: <c>release 2</c>.</param>
+/// <param name="Name">The version's name in messages, such as <c>release 2</c>.</param>
 internal sealed record EarlierVersion(string Name, ParsedSchema Schema);
 
-/// <summary>A level of compatibility, as registries have them: which versions must read the data of which.</summary>
+/// <summary>A registry compatibility level. It defines which schema versions must read each other's data.</summary>
 internal sealed record Level(string Name)
 {
     private static readonly string[] All =

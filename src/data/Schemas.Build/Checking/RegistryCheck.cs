@@ -56,8 +56,8 @@ internal static class RegistryCheck
                 continue;
             }
 
-            // A registry accepts a schema that the subject already has, so an old branch still builds. Equal texts may
-            // differ in their imports.
+            // A registry accepts any schema that the subject already has, so an old source branch must still build.
+            // Equal texts can import different files, so also check that each schema can read the other's data.
             if (schema.NormalizedText == file.Schema.NormalizedText
                 && file.Schema.FindProblemsReading(schema).Count + schema.FindProblemsReading(file.Schema).Count == 0)
             {

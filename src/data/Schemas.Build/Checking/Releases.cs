@@ -57,7 +57,10 @@ internal sealed class Releases
         where old.Name == file.Name
         select new EarlierVersion($"release {release.Number}", old.Schema);
 
-    /// <summary>Versions are found by the file's name, so a renamed file would pass unseen.</summary>
+    /// <summary>
+    /// Warns about released files that the project no longer has. Versions are matched by file name, so a renamed file
+    /// would otherwise skip the compatibility check unnoticed.
+    /// </summary>
     public void WarnOfMissing(IReadOnlyList<SchemaFile> files)
     {
         foreach (var old in NewestReleaseFiles.ExceptBy(files.Select(file => file.Name), old => old.Name))

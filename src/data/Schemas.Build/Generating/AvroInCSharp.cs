@@ -50,7 +50,7 @@ internal static class AvroInCSharp
     public static string? FormatDefault(AvroField field) =>
         field.Default is { } value ? FormatValue(field.Type, value, UsesLogicalTypes(field)) : null;
 
-    /// <summary>The only branch of a union that is not null; any other type itself.</summary>
+    /// <summary>Returns the single non-null branch of a union. Other types are returned unchanged.</summary>
     /// <exception cref="NotSupportedException">There are several such branches, or none.</exception>
     public static AvroType WithoutNull(AvroType type)
     {
@@ -109,8 +109,8 @@ internal static class AvroInCSharp
     }
 
     /// <remarks>
-    /// Nanoseconds and local timestamps stay numbers: a .NET time would lose digits of the first, and shift the second
-    /// to UTC.
+    /// Nanosecond and local timestamps stay numbers. A .NET time type would lose nanosecond precision, and would shift
+    /// local timestamps to UTC.
     /// </remarks>
     private static string? FindLogicalType(AvroType type) => (type.Kind, type.LogicalType) switch
     {
@@ -122,7 +122,7 @@ internal static class AvroInCSharp
         _ => null,
     };
 
-    /// <exception cref="FormatException">The value is none of the logical type.</exception>
+    /// <exception cref="FormatException">The value is not valid for the logical type.</exception>
     private static string FormatValue(AvroType type, JsonData value, bool isLogical) => type.Kind switch
     {
         _ when isLogical && FormatLogicalValue(type, value) is { } logical => logical,
@@ -162,7 +162,7 @@ internal static class AvroInCSharp
         return FormatObjectInitializer(typeName, assignments);
     }
 
-    /// <summary>Converts as the serializers do when they read.</summary>
+    /// <summary>Formats a logical type's value as C#, with the same conversions that the deserializers use.</summary>
     private static string? FormatLogicalValue(AvroType type, JsonData value)
     {
         switch (FindLogicalType(type))

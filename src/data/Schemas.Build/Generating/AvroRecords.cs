@@ -4,8 +4,8 @@ using static Milena.Schemas.Build.Generating.CSharpText;
 namespace Milena.Schemas.Build.Generating;
 
 /// <summary>
-/// Writes a C# record or enum for each one in the Avro schemas. The types hold data and their schema; the serializers
-/// do the rest.
+/// Generates a C# record or enum for each Avro record or enum. The generated types hold only data and their schema, and
+/// contain no serialization code.
 /// </summary>
 internal sealed class AvroRecords(BuildLog log)
 {
@@ -58,7 +58,7 @@ internal sealed class AvroRecords(BuildLog log)
         }
     }
 
-    /// <returns>False if this type of this file was met before.</returns>
+    /// <returns>False if this type instance was already visited.</returns>
     private bool TryDefineType(AvroType type, SchemaFile file, string path)
     {
         if (!_visited.Add(type))
@@ -140,7 +140,8 @@ internal sealed class AvroRecords(BuildLog log)
                 lines.Add($"[{Serdes}.AvroAlias({string.Join(", ", field.Aliases.Select(ToStringLiteral))})]");
             }
 
-            // A hand-written type that contains this one derives its schema from the members, and needs these digits.
+            // If a hand-written type contains this record, its schema is derived from the properties. That needs the
+            // decimal's precision and scale.
             if (AvroLogical.GetPrecisionAndScale(AvroInCSharp.WithoutNull(field.Type)) is { } digits)
             {
                 var (precision, scale) = digits;

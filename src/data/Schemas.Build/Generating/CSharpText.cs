@@ -2,11 +2,12 @@ using System.Security;
 
 namespace Milena.Schemas.Build.Generating;
 
-/// <summary>Names, strings and comments as C# has them.</summary>
+/// <summary>Formats C# identifiers, string literals and documentation comments.</summary>
 internal static class CSharpText
 {
     /// <summary>
-    /// <c>order_id</c>, <c>orderId</c> and <c>ORDER_ID</c> all become <c>OrderId</c>. No keyword begins with a capital.
+    /// <c>order_id</c>, <c>orderId</c> and <c>ORDER_ID</c> all become <c>OrderId</c>. The result needs no escaping,
+    /// because C# keywords are lowercase.
     /// </summary>
     public static string ToPascalCase(string name)
     {

@@ -10,7 +10,7 @@ internal static partial class CelFormatter
 {
     public static string Format(string text, IReadOnlyList<object?> values)
     {
-        var next = 0;
+        var nextValueIndex = 0;
         return Clause().Replace(text, clause =>
         {
             var part = clause.Value == "%%" ? "%" : FormatNextValue(clause);
@@ -20,14 +20,14 @@ internal static partial class CelFormatter
 
         string FormatNextValue(Match clause)
         {
-            if (next == values.Count)
+            if (nextValueIndex == values.Count)
             {
-                throw new CelException($"'format' has no value for its clause number {next + 1}.");
+                throw new CelException($"'format' has no value for its clause number {nextValueIndex + 1}.");
             }
 
             var precision = clause.Groups[1].Success ? clause.Groups[1].Value : "6";
             var verb = clause.Groups[2].Value;
-            return Format(verb, precision, values[next++]);
+            return Format(verb, precision, values[nextValueIndex++]);
         }
     }
 
@@ -82,6 +82,7 @@ internal static partial class CelFormatter
         return text;
     }
 
+    /// <summary>Matches a format clause such as <c>%.2f</c>. Group 1 is the precision, and group 2 the verb.</summary>
     [GeneratedRegex(@"%(?:\.([0-9]{1,3}))?(.?)")]
     private static partial Regex Clause();
 }

@@ -14,9 +14,13 @@ internal static class CelFunctions
     private const int MaxCachedPatterns = 1000;
     private const int MaxCachedLength = 10_000;
 
-    private static readonly UTF8Encoding Utf8 = new(false, throwOnInvalidBytes: true);
+    private const double TwoToThe63 = 9223372036854775808.0;
+    private const double TwoToThe64 = 18446744073709551616.0;
+
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
     private static readonly ConcurrentDictionary<string, RegularExpression> PatternCache = new();
 
+    /// <summary>Each function takes the array of its arguments, and returns null if no overload accepts them.</summary>
     private static readonly Dictionary<string, Func<object?[], object?>> Basic = new()
     {
         ["size"] = static a => a switch
@@ -47,7 +51,7 @@ internal static class CelFunctions
         {
             [long] => a[0],
             [ulong number] => checked((long)number),
-            [double number] when Math.Abs(number) < 9223372036854775808.0 => (long)number,
+            [double number] when Math.Abs(number) < TwoToThe63 => (long)number,
             [string text]
                 when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) =>
                     number,
@@ -58,7 +62,7 @@ internal static class CelFunctions
         {
             [ulong] => a[0],
             [long number] => checked((ulong)number),
-            [double number] when number is > -1 and < 18446744073709551616.0 => (ulong)number,
+            [double number] when number is > -1 and < TwoToThe64 => (ulong)number,
             [string text] when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) =>
                 number,
             _ => null,
@@ -98,9 +102,9 @@ internal static class CelFunctions
     /// <exception cref="CelException">There is no such function.</exception>
     public static CelNode Call(string name, IReadOnlyList<CelNode> arguments)
     {
-        if (name == "dyn" && arguments is [var same])
+        if (name == "dyn" && arguments is [var operand])
         {
-            return new CelNode(same.Evaluate);
+            return new CelNode(operand.Evaluate);
         }
 
         var function = All.GetValueOrDefault(name) ?? throw new CelException($"There is no function '{name}'.");

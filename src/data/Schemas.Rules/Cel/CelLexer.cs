@@ -13,6 +13,8 @@ internal enum CelTokenKind
 
     /// <summary>A number, a string or bytes, with its value.</summary>
     Literal,
+
+    /// <summary>An operator or a punctuation mark.</summary>
     Sign,
 }
 
@@ -106,15 +108,16 @@ internal sealed class CelLexer(string text)
             return CreateIntegerToken(start, text[(start + 2).._at], NumberStyles.AllowHexSpecifier);
         }
 
-        var isWhole = true;
+        var isInteger = true;
         while (char.IsAsciiDigit(Peek()) || (Peek() == '.' && char.IsAsciiDigit(Peek(1))) || Peek() is 'e' or 'E')
         {
-            isWhole &= char.IsAsciiDigit(Peek());
-            _at += Peek() is 'e' or 'E' && Peek(1) is '+' or '-' ? 2 : 1;
+            isInteger &= char.IsAsciiDigit(Peek());
+            var isSignedExponent = Peek() is 'e' or 'E' && Peek(1) is '+' or '-';
+            _at += isSignedExponent ? 2 : 1;
         }
 
         var digits = text[start.._at];
-        if (isWhole)
+        if (isInteger)
         {
             return CreateIntegerToken(start, digits, NumberStyles.None);
         }
@@ -232,6 +235,7 @@ internal sealed class CelLexer(string text)
         }
     }
 
+    /// <returns>The escaped value, and whether it is a hex or octal escape, which is one byte in a bytes literal.</returns>
     private (int Code, bool IsByte) ReadEscape()
     {
         var at = _at;
@@ -239,18 +243,19 @@ internal sealed class CelLexer(string text)
         _at += 2;
         return letter switch
         {
-            'a' => (7, false),
-            'b' => (8, false),
-            'f' => (12, false),
-            'n' => (10, false),
-            'r' => (13, false),
-            't' => (9, false),
-            'v' => (11, false),
-            '\\' or '\'' or '"' or '`' or '?' => (letter, false),
-            'x' or 'X' => (ReadDigits(2, 16), true),
-            'u' => (ReadDigits(4, 16), false),
-            'U' => (ReadDigits(8, 16), false),
-            >= '0' and <= '3' => ((letter - '0') * 64 + ReadDigits(2, 8), true),
+            'a' => ('\a', IsByte: false),
+            'b' => ('\b', IsByte: false),
+            'f' => ('\f', IsByte: false),
+            'n' => ('\n', IsByte: false),
+            'r' => ('\r', IsByte: false),
+            't' => ('\t', IsByte: false),
+            'v' => ('\v', IsByte: false),
+            '\\' or '\'' or '"' or '`' or '?' => (letter, IsByte: false),
+            'x' or 'X' => (ReadDigits(count: 2, radix: 16), IsByte: true),
+            'u' => (ReadDigits(count: 4, radix: 16), IsByte: false),
+            'U' => (ReadDigits(count: 8, radix: 16), IsByte: false),
+            // Three octal digits, of which the first has already been read.
+            >= '0' and <= '3' => ((letter - '0') * 64 + ReadDigits(count: 2, radix: 8), IsByte: true),
             _ => throw CreateSyntaxError(at, $"'\\{letter}' is no escape"),
         };
 

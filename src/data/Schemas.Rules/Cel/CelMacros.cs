@@ -37,9 +37,9 @@ internal static class CelMacros
                 EvaluateItems(target, scope).Count(entry => EvaluatePredicate(test, item, entry, scope)) == 1),
             ("filter", [{ Name: { } item }, var test]) => new CelNode(scope =>
                 EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope)).ToList()),
-            ("map", [{ Name: { } item }, var change]) => new CelNode(scope =>
+            ("map", [{ Name: { } item }, var transform]) => new CelNode(scope =>
                 EvaluateItems(target, scope)
-                    .Select(entry => change.Evaluate(new CelScope(item, entry, scope)))
+                    .Select(entry => transform.Evaluate(new CelScope(item, entry, scope)))
                     .ToList()),
             ("map", [{ Name: { } item }, var test, var change]) => new CelNode(scope =>
                 EvaluateItems(target, scope).Where(entry => EvaluatePredicate(test, item, entry, scope))
@@ -51,9 +51,10 @@ internal static class CelMacros
     /// Implements <c>all</c> and <c>exists</c>. One decisive item gives the result, even if the test fails with an
     /// error for other items.
     /// </summary>
+    /// <param name="decisive">The result that short-circuits: false for <c>all</c>, true for <c>exists</c>.</param>
     private static CelNode CreateQuantifier(CelNode target, string item, CelNode test, bool decisive) => new(scope =>
     {
-        CelException? problem = null;
+        CelException? firstError = null;
         foreach (var entry in EvaluateItems(target, scope))
         {
             try
@@ -65,13 +66,13 @@ internal static class CelMacros
             }
             catch (CelException e)
             {
-                problem ??= e;
+                firstError ??= e;
             }
         }
 
-        if (problem is not null)
+        if (firstError is not null)
         {
-            throw problem;
+            throw firstError;
         }
 
         return !decisive;

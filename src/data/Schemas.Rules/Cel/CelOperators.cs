@@ -14,11 +14,11 @@ internal static class CelOperators
         "<=" => static (left, right) => CompareOperands("<=", left, right) <= 0,
         ">" => static (left, right) => CompareOperands(">", left, right) > 0,
         ">=" => static (left, right) => CompareOperands(">=", left, right) >= 0,
-        "in" => static (item, all) => all switch
+        "in" => static (item, collection) => collection switch
         {
             ValueMap map => item is not null && map.ContainsKey(item),
             IReadOnlyList<object?> list => list.Any(entry => ValueOrder.AreEqual(entry, item)),
-            _ => throw NoOverload("in", item, all),
+            _ => throw NoOverload("in", item, collection),
         },
         "+" => WrapArithmeticErrors(sign, ChargeAndAddOperands),
         "-" => WrapArithmeticErrors(sign, SubtractOperands),
@@ -38,6 +38,7 @@ internal static class CelOperators
         }),
         _ => WrapArithmeticErrors(sign, static (left, right) => (left, right) switch
         {
+            // The remainder is always 0, but .NET throws for long.MinValue % -1.
             (long, -1L) => (object)0L,
             (long a, long b) => a % b,
             (ulong a, ulong b) => a % b,
@@ -48,17 +49,18 @@ internal static class CelOperators
     /// <summary>
     /// <c>&amp;&amp;</c> and <c>||</c>. One decisive operand gives the result, even if the other fails with an error.
     /// </summary>
+    /// <param name="decisive">The operand value that short-circuits: false for AND, true for OR.</param>
     public static CelNode CreateLogicalOperator(CelNode left, CelNode right, bool decisive) => new(scope =>
     {
         var name = decisive ? "||" : "&&";
-        CelException? problem = null;
+        CelException? firstError = null;
         foreach (var side in (ReadOnlySpan<CelNode>)[left, right])
         {
             try
             {
                 if (side.Evaluate(scope) is not bool value)
                 {
-                    problem ??= new CelException($"'{name}' takes booleans alone.");
+                    firstError ??= new CelException($"'{name}' takes booleans alone.");
                 }
                 else if (value == decisive)
                 {
@@ -67,13 +69,13 @@ internal static class CelOperators
             }
             catch (CelException e)
             {
-                problem ??= e;
+                firstError ??= e;
             }
         }
 
-        if (problem is not null)
+        if (firstError is not null)
         {
-            throw problem;
+            throw firstError;
         }
 
         return !decisive;
@@ -81,12 +83,12 @@ internal static class CelOperators
 
     public static object Not(object? value)
     {
-        if (value is not bool known)
+        if (value is not bool operand)
         {
             throw NoOverload("!", value);
         }
 
-        return !known;
+        return !operand;
     }
 
     public static object Negate(object? value) => value switch
