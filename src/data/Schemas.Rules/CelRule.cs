@@ -12,11 +12,11 @@ internal sealed class CelRule
     public CelRule(SchemaRule rule, SchemaRules rules)
     {
         var text = rule.Expr ?? throw new CelException("The rule has no expression.");
-        var end = rules.ParameterOf(rule, IgnoreGuard) is "true" or "True"
-            ? -1
-            : text.IndexOf(';', StringComparison.Ordinal);
-        _guard = end < 0 || string.IsNullOrWhiteSpace(text[..end]) ? null : CelParser.Parse(text[..end]);
-        _body = CelParser.Parse(text[(end + 1)..]);
+        var ignoresGuard = rules.ParameterOf(rule, IgnoreGuard) is "true" or "True";
+        var separatorIndex = ignoresGuard ? -1 : text.IndexOf(';', StringComparison.Ordinal);
+        var hasGuard = separatorIndex >= 0 && !string.IsNullOrWhiteSpace(text[..separatorIndex]);
+        _guard = hasGuard ? CelParser.Parse(text[..separatorIndex]) : null;
+        _body = CelParser.Parse(text[(separatorIndex + 1)..]);
     }
 
     /// <returns>False if the guard excludes this value from the rule.</returns>

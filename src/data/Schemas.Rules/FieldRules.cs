@@ -2,11 +2,11 @@ using System.Collections.Concurrent;
 
 namespace Milena.Schemas.Rules;
 
-/// <summary>Is called for a value that has rules in the text of its schema.</summary>
+/// <summary>The callback for each value whose schema declares inline rules.</summary>
 internal delegate void FieldCheck(IEnumerable<FieldRule> rules, object value, string path);
 
 /// <summary>
-/// Checks data against the conditions that stand at the records and fields of a schema (<c>confluent:rules</c>).
+/// Checks data against the conditions declared inline on a schema's records and fields (<c>confluent:rules</c>).
 /// Thread-safe.
 /// </summary>
 internal sealed class FieldRules(ParsedSchema schema, IReadOnlyList<int>? messageIndexes)
@@ -14,7 +14,7 @@ internal sealed class FieldRules(ParsedSchema schema, IReadOnlyList<int>? messag
     private readonly DataValues _values = DataValues.Of(schema, messageIndexes);
     private readonly ConcurrentDictionary<string, CelNode> _expressions = new();
 
-    /// <summary>Reads the property of an Avro or JSON schema.</summary>
+    /// <summary>Reads the rules from the <c>confluent:rules</c> property of an Avro or JSON schema.</summary>
     public static IEnumerable<FieldRule> Of(OrderedDictionary<string, JsonData> properties) =>
         (properties.GetValueOrDefault("confluent:rules")?.Items ?? [])
             .Select(rule => new FieldRule(rule.TextOf("name"), rule.TextOf("doc"), rule.TextOf("expr")));
@@ -23,7 +23,7 @@ internal sealed class FieldRules(ParsedSchema schema, IReadOnlyList<int>? messag
     public void Check(ReadOnlySpan<byte> data)
     {
         RuleBudget.Begin();
-        var now = new CelScope("now", DateTimeOffset.UtcNow, null);
+        var now = new CelScope("now", DateTimeOffset.UtcNow, outer: null);
         _values.CheckFields(_values.Read(data), (rules, value, path) =>
         {
             foreach (var rule in rules)
@@ -40,7 +40,7 @@ internal sealed class FieldRules(ParsedSchema schema, IReadOnlyList<int>? messag
         });
     }
 
-    /// <summary>An expression passes with true or an empty text. Any other text is its message.</summary>
+    /// <summary>A rule passes if it evaluates to true or "". Any other string is the rule's error message.</summary>
     private string? FindProblem(FieldRule rule, CelScope scope)
     {
         try

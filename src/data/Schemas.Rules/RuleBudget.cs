@@ -43,6 +43,7 @@ internal static class RuleBudget
 
     public static void SpendOnText(long characters) => Spend((characters / 8) + 1);
 
+    /// <summary>Charges for a value's length or item count, but not for the contents of its items.</summary>
     public static void SpendOnOne(object? value)
     {
         switch (value)

@@ -55,6 +55,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     /// <param name="values">
     /// The converter for the value's schema; null during a migration, when the value is plain JSON without a schema.
     /// </param>
+    /// <param name="passed">The name of a rule to skip, unless that rule is mandatory; null to run all rules.</param>
     /// <param name="keys">Null if the program has none. Rules that encrypt then fail.</param>
     /// <param name="last">The last rule that may have changed the value; null where none has.</param>
     /// <exception cref="RuleException">
@@ -119,7 +120,8 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     }
 
     /// <summary>
-    /// Neither a header nor the action NONE lets a record pass such a rule, because it would be written in clear.
+    /// Whether the rule encrypts on write. Such a rule cannot be skipped by a record header, and the action NONE cannot
+    /// suppress its failure, because the record would then be written as plaintext.
     /// </summary>
     private bool MustRun(SchemaRule rule) => rule.Encrypts && mode == RuleMode.Write;
 
@@ -228,9 +230,10 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     private bool IsShadowedByEarlierRule(int index)
     {
         var rule = rules[index];
-        var others = mode == RuleMode.Read ? rules.Skip(index + 1) : rules.Take(index);
+        // On read, the rules run in reverse order, so those registered earlier come later in the list.
+        var earlierRules = mode == RuleMode.Read ? rules.Skip(index + 1) : rules.Take(index);
         return rule.Kind == RuleKind.Transform && rule.Type != EncryptionRule.Payload && rule.Tags.Count > 0
-            && others.Any(other =>
+            && earlierRules.Any(other =>
                 other.Kind == rule.Kind && other.Mode == rule.Mode && other.Type == rule.Type
                 && other.Tags.Order().SequenceEqual(rule.Tags.Order()));
     }
@@ -244,10 +247,10 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     /// <summary>Performs the rule's action for success or for failure.</summary>
     private void PerformAction(SchemaRule rule, RuleException? problem)
     {
-        var wanted = problem is null ? rule.OnSuccess ?? None : rule.OnFailure ?? Error;
+        var configuredAction = problem is null ? rule.OnSuccess ?? None : rule.OnFailure ?? Error;
         // A rule that runs in two modes may have one action for each, separated by a comma.
-        var actions = wanted.Split(',');
-        var action = wanted;
+        var actions = configuredAction.Split(',');
+        var action = configuredAction;
         if (rule.Mode is RuleMode.WriteRead or RuleMode.UpDown && actions.Length > 1)
         {
             action = mode is RuleMode.Write or RuleMode.Upgrade ? actions[0] : actions[1];

@@ -47,9 +47,9 @@ internal sealed class CelParser
     private CelException CreateUnexpectedTokenError() =>
         new($"The expression is no CEL: '{Token.Text}' is not expected at character {Token.At + 1}.");
 
-    private bool TryReadSign(string sign)
+    private bool TryReadSign(string symbol)
     {
-        var isNext = Token.Kind == CelTokenKind.Sign && Token.Text == sign;
+        var isNext = Token.Kind == CelTokenKind.Sign && Token.Text == symbol;
         if (isNext)
         {
             _next++;
@@ -243,13 +243,21 @@ internal sealed class CelParser
                 if (TryReadSign("("))
                 {
                     var arguments = ReadList(")");
-                    node = (operand.Name, name) is ("strings", "quote") ? CelFunctions.Call("strings.quote", arguments)
-                        : CelMacros.TryExpand(name, operand, arguments)
+                    if (operand.Name == "strings" && name == "quote")
+                    {
+                        // Here "strings" is a namespace, not the receiver of a method call.
+                        node = CelFunctions.Call("strings.quote", arguments);
+                    }
+                    else
+                    {
+                        node = CelMacros.TryExpand(name, operand, arguments)
                             ?? CelFunctions.Call(name, [operand, .. arguments]);
+                    }
                 }
                 else if (operand.Selection is ({ Name: { } first }, var second)
                     && CelType.Find($"{first}.{second}.{name}") is { } type)
                 {
+                    // A qualified type name, such as google.protobuf.Timestamp.
                     node = new CelNode(_ => type);
                 }
                 else

@@ -3,6 +3,9 @@ namespace Milena.Schemas.Rules;
 /// <summary>CEL's string extension. Positions count Unicode code points, not UTF-16 code units.</summary>
 internal static class CelStrings
 {
+    private const long NoLimit = -1;
+
+    /// <summary>Each function takes the array of its arguments, and returns null if no overload accepts them.</summary>
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
         ["charAt"] = static a =>
@@ -37,14 +40,14 @@ internal static class CelStrings
             a is [string text] ? MapCharacters(text, char.IsAsciiLetterLower, char.ToUpperInvariant) : null,
         ["replace"] = static a => a switch
         {
-            [string text, string old, string with] => Replace(text, old, with, -1),
+            [string text, string old, string with] => Replace(text, old, with, NoLimit),
             [string text, string old, string with, long max] => Replace(text, old, with, max),
             _ => null,
         },
         ["split"] = static a => a switch
         {
-            [string text, string separator] => Split(text, separator, -1),
-            [string text, string between, long max] => Split(text, between, max),
+            [string text, string separator] => Split(text, separator, NoLimit),
+            [string text, string separator, long max] => Split(text, separator, max),
             _ => null,
         },
         ["substring"] = static a => a switch
@@ -71,20 +74,23 @@ internal static class CelStrings
         return length;
     }
 
-    /// <summary>Compares by code points: UTF-16 puts characters above U+FFFF before those from U+E000 on.</summary>
+    /// <summary>
+    /// Compares by code points. An ordinal comparison would wrongly sort surrogate pairs before U+E000 to U+FFFF, so
+    /// surrogates are ranked above all other code units.
+    /// </summary>
     public static int Compare(string left, string right)
     {
-        var at = left.AsSpan().CommonPrefixLength(right);
+        var firstDifference = left.AsSpan().CommonPrefixLength(right);
         return RankAt(left).CompareTo(RankAt(right));
 
         int RankAt(string text)
         {
-            if (at == text.Length)
+            if (firstDifference == text.Length)
             {
                 return -1;
             }
 
-            return char.IsSurrogate(text[at]) ? text[at] + 0x10000 : text[at];
+            return char.IsSurrogate(text[firstDifference]) ? text[firstDifference] + 0x10000 : text[firstDifference];
         }
     }
 
@@ -94,19 +100,19 @@ internal static class CelStrings
     private static int ToUtf16Index(string text, long position)
     {
         var at = 0;
-        var left = position;
+        var remaining = position;
         foreach (var rune in text.EnumerateRunes())
         {
-            if (left == 0)
+            if (remaining == 0)
             {
                 break;
             }
 
             at += rune.Utf16SequenceLength;
-            left--;
+            remaining--;
         }
 
-        if (left != 0)
+        if (remaining != 0)
         {
             throw new CelException($"The position {position} is none of a string of {LengthOf(text)} characters.");
         }
@@ -125,30 +131,30 @@ internal static class CelStrings
     }
 
     private static string MapCharacters(string text, Func<char, bool> shouldChange, Func<char, char> change) =>
-        string.Create(text.Length, (text, shouldChange, change), static (to, from) =>
+        string.Create(text.Length, (text, shouldChange, change), static (destination, state) =>
         {
-            for (var i = 0; i < to.Length; i++)
+            for (var i = 0; i < destination.Length; i++)
             {
-                to[i] = from.shouldChange(from.text[i]) ? from.change(from.text[i]) : from.text[i];
+                destination[i] = state.shouldChange(state.text[i]) ? state.change(state.text[i]) : state.text[i];
             }
         });
 
     /// <param name="max">The most occurrences to replace; negative for all.</param>
-    private static string Replace(string text, string old, string with, long max)
+    private static string Replace(string text, string oldValue, string newValue, long max)
     {
-        RuleBudget.SpendOnText((long)text.Length / Math.Max(1, old.Length) * with.Length);
-        if (old.Length == 0)
+        RuleBudget.SpendOnText((long)text.Length / Math.Max(1, oldValue.Length) * newValue.Length);
+        if (oldValue.Length == 0)
         {
             // The empty string matches before each character, and at the end.
             return string.Concat(
-                Split(text, "", -1)
+                Split(text, "", NoLimit)
                     .Append("")
-                    .Select((character, i) => max < 0 || i < max ? with + character : character));
+                    .Select((character, i) => max < 0 || i < max ? newValue + character : character));
         }
 
         return max < 0
-            ? text.Replace(old, with, StringComparison.Ordinal)
-            : string.Join(with, Split(text, old, Math.Min(max, int.MaxValue) + 1));
+            ? text.Replace(oldValue, newValue, StringComparison.Ordinal)
+            : string.Join(newValue, Split(text, oldValue, Math.Min(max, int.MaxValue) + 1));
     }
 
     public static string Join(string separator, IReadOnlyList<object?> parts)

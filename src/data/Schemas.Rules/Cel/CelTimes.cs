@@ -51,8 +51,8 @@ internal static partial class CelTimes
             static time => time.Millisecond, static duration => duration.Milliseconds),
     };
 
-    /// <summary>A duration of CEL is a 64-bit number of nanoseconds.</summary>
-    /// <exception cref="OverflowException">The duration is longer.</exception>
+    /// <summary>Checks that a duration fits CEL's range, a 64-bit number of nanoseconds.</summary>
+    /// <exception cref="OverflowException">The duration is out of range.</exception>
     public static TimeSpan RequireInRange(TimeSpan duration)
     {
         if (duration.Duration().Ticks > long.MaxValue / TimeSpan.NanosecondsPerTick)
@@ -96,11 +96,11 @@ internal static partial class CelTimes
     /// argument, such as <c>Europe/Rome</c> or <c>+02:00</c>.
     /// </summary>
     private static Func<object?[], object?> CreateFieldGetter(
-        Func<DateTimeOffset, int> ofTime, Func<TimeSpan, double>? ofDuration = null) => arguments => arguments switch
+        Func<DateTimeOffset, int> getFromTimestamp, Func<TimeSpan, double>? getFromDuration = null) => arguments => arguments switch
     {
-        [DateTimeOffset time] => (long)ofTime(time.ToUniversalTime()),
-        [DateTimeOffset time, string zone] => (long)ofTime(ConvertToZone(time, zone)),
-        [TimeSpan duration] when ofDuration is not null => (long)ofDuration(duration),
+        [DateTimeOffset time] => (long)getFromTimestamp(time.ToUniversalTime()),
+        [DateTimeOffset time, string zone] => (long)getFromTimestamp(ConvertToZone(time, zone)),
+        [TimeSpan duration] when getFromDuration is not null => (long)getFromDuration(duration),
         _ => null,
     };
 
@@ -111,12 +111,12 @@ internal static partial class CelTimes
             return time.ToOffset(zone[0] == '-' ? -offset : offset);
         }
 
-        if (!TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(zone), out var known))
+        if (!TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(zone), out var timeZone))
         {
             throw new CelException($"There is no time zone '{zone}'.");
         }
 
-        return TimeZoneInfo.ConvertTime(time, known);
+        return TimeZoneInfo.ConvertTime(time, timeZone);
     }
 
     /// <summary>Matches a fraction of a second with more than the seven digits that .NET keeps.</summary>

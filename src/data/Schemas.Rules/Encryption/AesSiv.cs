@@ -57,9 +57,9 @@ internal static class AesSiv
     {
         var subkey = DoubleBlock(
             BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptEcb(new byte[Block], PaddingMode.None)));
-        var isWhole = data.Length > 0 && data.Length % Block == 0;
-        var blocks = isWhole ? data.ToArray() : PadToBlock(data);
-        XorLastBlock(blocks, isWhole ? subkey : DoubleBlock(subkey));
+        var endsWithFullBlock = data.Length > 0 && data.Length % Block == 0;
+        var blocks = endsWithFullBlock ? data.ToArray() : PadToBlock(data);
+        XorLastBlock(blocks, endsWithFullBlock ? subkey : DoubleBlock(subkey));
         return BinaryPrimitives.ReadUInt128BigEndian(
             aes.EncryptCbc(blocks, new byte[Block], PaddingMode.None).AsSpan(^Block));
     }

@@ -28,7 +28,7 @@ internal sealed class DataKey(string algorithm, byte[] secret, int version = 1)
             .. RandomNumberGenerator.GetBytes(GetKeyLength(algorithm)),
         ];
 
-    /// <exception cref="CryptographicException">The bytes are no stored key of this algorithm.</exception>
+    /// <exception cref="CryptographicException">The bytes are not a stored key of this algorithm.</exception>
     public static DataKey Parse(string algorithm, byte[] stored, int version)
     {
         try

@@ -6,11 +6,11 @@ using System.Text;
 namespace Milena.Schemas.Rules;
 
 /// <summary>
-/// Runs a rule that encrypts or decrypts. Every problem is a <see cref="FormatException"/>, and none shows a value.
+/// Runs an encryption rule. All errors are thrown as <see cref="FormatException"/>, and never include field values.
 /// </summary>
 /// <remarks>
-/// If keys are rotated, the ciphertext follows a zero byte and the key's version (i32, big-endian). A string holds it
-/// in base64.
+/// If keys are rotated, the ciphertext is prefixed with a zero byte and the key's version (i32, big-endian). In a string
+/// field, the result is encoded as base64.
 /// </remarks>
 internal sealed class EncryptionRule
 {
@@ -61,12 +61,12 @@ internal sealed class EncryptionRule
         string Require(string name) => Find(name) ?? throw new FormatException($"The rule has no parameter '{name}'.");
     }
 
-    /// <summary>The key for all records; null if each record names its own.</summary>
+    /// <summary>The key for all records; null if the key's owner or version is taken from each record.</summary>
     public KeyName? FixedKey => _ownerField is null && (_writes || _key.ExpiryDays == 0) ? _key : null;
 
     /// <summary>
-    /// Whether a rule means a field. A rule without tags means all, and so the fields of a record instead of the record
-    /// itself.
+    /// Whether a rule selects a field. A rule without tags selects every field except nested records, whose own fields
+    /// are selected instead.
     /// </summary>
     public static bool AppliesToField(SchemaRule rule, SchemaRules set, FieldContext place)
     {
@@ -98,7 +98,7 @@ internal sealed class EncryptionRule
         KeyName? key = null;
         return ChangeSelectedFields(message, values, (place, value) => (place.TypeName, value) switch
         {
-            // No ciphertext is empty: that is the default of a field that its writer did not have or did not set.
+            // Ciphertext is never empty. An empty value is the default of a field that the writer did not have or set.
             ("STRING", string { Length: > 0 } text) =>
                 Encoding.UTF8.GetString(
                     EncryptOrDecrypt(Convert.FromBase64String(text), key ??= ResolveKeyName(message), keys)),
@@ -110,23 +110,22 @@ internal sealed class EncryptionRule
     private object? EncryptFields(object? message, DataValues values, IDataKeys? keys)
     {
         KeyName? key = null;
-        List<(FieldContext Place, string Plain, string Cipher)> texts = [];
-        List<(FieldContext Place, string Text)> unreached = [];
+        List<(FieldContext Place, string Plain, string Cipher)> encryptedStrings = [];
+        List<(FieldContext Place, string Text)> undeclaredStrings = [];
         var result = ChangeSelectedFields(message, values, (place, value) =>
         {
             switch (place.TypeName, value)
             {
                 case ("STRING", string text):
-                    texts.Add(
-                        (place, text,
-                            Convert.ToBase64String(
-                                EncryptOrDecrypt(
-                                    Encoding.UTF8.GetBytes(text), key ??= ResolveKeyName(message), keys))));
-                    return texts[^1].Cipher;
+                    var plainBytes = Encoding.UTF8.GetBytes(text);
+                    key ??= ResolveKeyName(message);
+                    var cipher = Convert.ToBase64String(EncryptOrDecrypt(plainBytes, key, keys));
+                    encryptedStrings.Add((place, text, cipher));
+                    return cipher;
                 case ("BYTES", byte[] bytes):
                     return EncryptOrDecrypt(bytes, key ??= ResolveKeyName(message), keys);
                 case (FieldContext.Other, string text) when values is JsonSchemaValues:
-                    unreached.Add((place, text));
+                    undeclaredStrings.Add((place, text));
                     return text;
                 default:
                     throw CreateUnencryptableError(place);
@@ -134,23 +133,24 @@ internal sealed class EncryptionRule
         });
         if (values is JsonSchemaValues)
         {
-            // Several parts of a JSON schema may describe one value. It is enough that one of them has it encrypted.
-            var done = texts.SelectMany(text => new object[] { text.Plain, text.Cipher })
+            // Several subschemas may describe the same value, so it may be visited more than once. It is enough that one
+            // visit encrypted it.
+            var handledStrings = encryptedStrings.SelectMany(text => new object[] { text.Plain, text.Cipher })
                 .ToHashSet(ReferenceEqualityComparer.Instance);
-            if (unreached.Find(entry => !done.Contains(entry.Text)).Place is { } clear)
+            if (undeclaredStrings.Find(entry => !handledStrings.Contains(entry.Text)).Place is { } unencryptedField)
             {
-                throw CreateUnencryptableError(clear);
+                throw CreateUnencryptableError(unencryptedField);
             }
 
-            RequireReadersFindFields(result, values, texts.Select(text => text.Place));
+            RequireReadersFindFields(result, values, encryptedStrings.Select(text => text.Place));
         }
 
         return result;
     }
 
     /// <summary>
-    /// Readers choose among a JSON schema's alternatives by the encrypted data, which a pattern or a length may not
-    /// accept.
+    /// Checks that readers will select the same fields for decryption. They choose among a JSON schema's alternatives
+    /// by validating the encrypted data, and ciphertext may fail a pattern or length constraint.
     /// </summary>
     private void RequireReadersFindFields(object? encrypted, DataValues values, IEnumerable<FieldContext> places)
     {
@@ -174,7 +174,8 @@ internal sealed class EncryptionRule
     }
 
     /// <summary>
-    /// An owner that an earlier rule has encrypted would be another one for each record, and could never be forgotten.
+    /// Checks that neither this rule nor an earlier one encrypts the owner field. An encrypted owner would differ in
+    /// every record, so the owner's data could no longer be erased by deleting the owner's key.
     /// </summary>
     private void RequireOwnerInClear(object? message, DataValues values)
     {

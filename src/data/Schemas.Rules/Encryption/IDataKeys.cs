@@ -5,7 +5,7 @@ namespace Milena.Schemas.Rules;
 /// <param name="KmsType">
 /// The key service that the rule expects; null if it names none. Likewise <paramref name="KmsKeyId"/>.
 /// </param>
-/// <param name="ExpiryDays">The age at which writers begin a new version; 0 for a key that has only the first.</param>
+/// <param name="ExpiryDays">The age at which writers rotate the key to a new version; 0 for no rotation.</param>
 internal sealed record KeyName(string Kek, string? KmsType, string? KmsKeyId, string Algorithm, int ExpiryDays)
 {
     /// <summary>The person or other owner whose data the key encrypts; null for the key of a whole subject.</summary>
@@ -18,8 +18,7 @@ internal sealed record KeyName(string Kek, string? KmsType, string? KmsKeyId, st
 }
 
 /// <summary>
-/// The data keys of one subject, as far as they were fetched. Rules have no I/O, so their caller fetches keys before
-/// they run.
+/// The already fetched data keys of one subject. Rules do no I/O, so the caller must fetch the keys before running them.
 /// </summary>
 internal interface IDataKeys
 {

@@ -73,10 +73,10 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    /// <param name="isLast">
+    /// <param name="isTailPosition">
     /// Whether the node is in tail position. A call is then returned, and the function's caller runs it.
     /// </param>
-    private object? Evaluate(JsonataNode node, object? input, JsonataScope scope, bool isLast = false)
+    private object? Evaluate(JsonataNode node, object? input, JsonataScope scope, bool isTailPosition = false)
     {
         if (_depth >= MaxDepth)
         {
@@ -93,13 +93,18 @@ internal sealed class JsonataEvaluator
         // level.
         RuntimeHelpers.EnsureSufficientExecutionStack();
         _depth++;
-        var value = node.Kind is JsonataKind.Name or JsonataKind.Path
-            ? WalkPath(node, input, scope)
-            : ApplyFilters(
-                node,
-                EvaluateWithoutFilters(
-                    node, input, scope, isLast && node is { Filters: [], Group: null, KeepsArray: false }),
-                scope);
+        object? value;
+        if (node.Kind is JsonataKind.Name or JsonataKind.Path)
+        {
+            value = WalkPath(node, input, scope);
+        }
+        else
+        {
+            // A call can be deferred to the caller only if its result needs no further processing here.
+            var allowsTailCall = isTailPosition && node is { Filters: [], Group: null, KeepsArray: false };
+            value = ApplyFilters(node, EvaluateWithoutFilters(node, input, scope, allowsTailCall), scope);
+        }
+
         if (node.Group is { } group)
         {
             value = MakeObject(group, value, scope);
@@ -130,9 +135,9 @@ internal sealed class JsonataEvaluator
 
                 return members;
             case JsonataKind.Descendants:
-                var all = new JsonataList();
-                AddDescendants(input, all);
-                return all;
+                var descendants = new JsonataList();
+                AddDescendants(input, descendants);
+                return descendants;
             case JsonataKind.Binary:
                 return ApplyOperator(node, input, scope);
             case JsonataKind.Negation:
@@ -165,13 +170,13 @@ internal sealed class JsonataEvaluator
                 return new JsonataFunction(
                     node.Parameters.Count, Signature: node.Value as JsonataSignature, Code: arguments =>
                     {
-                        var within = new JsonataScope(scope);
+                        var bodyScope = new JsonataScope(scope);
                         for (var i = 0; i < node.Parameters.Count; i++)
                         {
-                            within.Set(node.Parameters[i], i < arguments.Count ? arguments[i] : Nothing);
+                            bodyScope.Set(node.Parameters[i], i < arguments.Count ? arguments[i] : Nothing);
                         }
 
-                        return Evaluate(node.Parts[0], input, within, isLast: true);
+                        return Evaluate(node.Parts[0], input, bodyScope, isTailPosition: true);
                     });
             case JsonataKind.Update:
                 return new JsonataFunction(1, arguments => ApplyTransform(node, arguments[0], scope), UpdateSignature);
@@ -182,6 +187,7 @@ internal sealed class JsonataEvaluator
 
     private object? LookUpVariable(string name, object? input, JsonataScope scope)
     {
+        // The name has no leading dollar sign, so these two cases are $ (the context value) and $$ (the root).
         switch (name)
         {
             case "":
@@ -194,27 +200,27 @@ internal sealed class JsonataEvaluator
         }
     }
 
-    private object? EvaluateBlock(JsonataNode block, object? input, JsonataScope scope, bool isLast)
+    private object? EvaluateBlock(JsonataNode block, object? input, JsonataScope scope, bool isTailPosition)
     {
         var result = Nothing;
         for (var i = 0; i < block.Parts.Count; i++)
         {
-            result = Evaluate(block.Parts[i], input, scope, isLast && i == block.Parts.Count - 1);
+            result = Evaluate(block.Parts[i], input, scope, isTailPosition && i == block.Parts.Count - 1);
         }
 
         return result;
     }
 
-    private object? EvaluateCondition(JsonataNode node, object? input, JsonataScope scope, bool isLast)
+    private object? EvaluateCondition(JsonataNode node, object? input, JsonataScope scope, bool isTailPosition)
     {
         var test = Evaluate(node.Parts[0], input, scope);
         if (JsonataValues.IsTrue(test))
         {
-            return Evaluate(node.Parts[1], input, scope, isLast);
+            return Evaluate(node.Parts[1], input, scope, isTailPosition);
         }
 
         var hasElseBranch = node.Parts.Count > 2;
-        return hasElseBranch ? Evaluate(node.Parts[2], input, scope, isLast) : Nothing;
+        return hasElseBranch ? Evaluate(node.Parts[2], input, scope, isTailPosition) : Nothing;
     }
 
     private object? GetContextValue(object? input) => ReferenceEquals(input, _input) ? _root : input;
@@ -284,17 +290,17 @@ internal sealed class JsonataEvaluator
             return current;
         }
 
-        var kept = new JsonataList { KeepsArray = true };
+        var resultArray = new JsonataList { KeepsArray = true };
         if (steps[^1].Kind == JsonataKind.Array && current is JsonataList { IsFound: false })
         {
-            kept.Add(current);
+            resultArray.Add(current);
         }
         else
         {
-            kept.AddRange(current);
+            resultArray.AddRange(current);
         }
 
-        return kept.Count == 0 ? Nothing : kept;
+        return resultArray.Count == 0 ? Nothing : resultArray;
     }
 
     /// <summary>The field of an object, or that field of each item of an array.</summary>
@@ -316,19 +322,19 @@ internal sealed class JsonataEvaluator
         return JsonataValues.Collapse(found);
     }
 
-    private static void AddDescendants(object? value, JsonataList to)
+    private static void AddDescendants(object? value, JsonataList descendants)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         RuleBudget.Spend();
         if (value is not IReadOnlyList<object?> list)
         {
-            to.Add(value);
+            descendants.Add(value);
             list = value is ValueMap map ? [.. map.Values] : [];
         }
 
         foreach (var item in list)
         {
-            AddDescendants(item, to);
+            AddDescendants(item, descendants);
         }
     }
 
@@ -337,15 +343,15 @@ internal sealed class JsonataEvaluator
         foreach (var filter in node.Filters)
         {
             var items = JsonataValues.ListOf(value);
-            var kept = new JsonataList();
+            var selected = new JsonataList();
             if (filter is { Kind: JsonataKind.Literal, Value: long or double })
             {
                 var at = ToListIndex(filter.Value, items.Count);
                 if (at >= 0 && at < items.Count)
                 {
                     // An item that is an array stays an array, even with a single item.
-                    kept = new JsonataList(isFound: items[at] is not IReadOnlyList<object?>);
-                    kept.AddAll(items[at]);
+                    selected = new JsonataList(isFound: items[at] is not IReadOnlyList<object?>);
+                    selected.AddAll(items[at]);
                 }
             }
             else
@@ -361,12 +367,12 @@ internal sealed class JsonataEvaluator
                         : JsonataValues.IsTrue(test);
                     if (isSelected)
                     {
-                        kept.Add(items[i]);
+                        selected.Add(items[i]);
                     }
                 }
             }
 
-            value = kept;
+            value = selected;
         }
 
         if (node.KeepsArray && value is JsonataList { IsFound: true, Count: > 0 } found)
@@ -496,12 +502,13 @@ internal sealed class JsonataEvaluator
         }
     }
 
+    /// <summary>Evaluates <c>| location | update, delete |</c> on a copy. The node's parts are in that order.</summary>
     private object? ApplyTransform(JsonataNode node, object? value, JsonataScope scope)
     {
         var copy = JsonataValues.Copy(value);
-        foreach (var place in JsonataValues.ListOf(Evaluate(node.Parts[0], copy, scope)).OfType<ValueMap>())
+        foreach (var target in JsonataValues.ListOf(Evaluate(node.Parts[0], copy, scope)).OfType<ValueMap>())
         {
-            var change = Evaluate(node.Parts[1], place, scope);
+            var change = Evaluate(node.Parts[1], target, scope);
             var members = change == Nothing ? [] : change as ValueMap;
             if (members is null)
             {
@@ -511,14 +518,14 @@ internal sealed class JsonataEvaluator
             foreach (var (name, member) in members)
             {
                 // Copy the new value. It may contain the object that is being changed, which would create a cycle.
-                place[name] = JsonataValues.Copy(member);
+                target[name] = JsonataValues.Copy(member);
             }
 
             foreach (var name in node.Parts.Count > 2
-                ? JsonataValues.ListOf(Evaluate(node.Parts[2], place, scope))
+                ? JsonataValues.ListOf(Evaluate(node.Parts[2], target, scope))
                 : [])
             {
-                place.Remove(name as string ?? throw new JsonataException("What a transform deletes is no name."));
+                target.Remove(name as string ?? throw new JsonataException("What a transform deletes is no name."));
             }
         }
 
@@ -530,15 +537,15 @@ internal sealed class JsonataEvaluator
         ?? throw new JsonataException(
             $"There is no function '{(call.Parts[0].Kind == JsonataKind.Variable ? "$" : "")}{call.Parts[0].Text}'.");
 
-    private static JsonataFunction BindPartialArguments(JsonataFunction function, IReadOnlyList<object?> known)
+    private static JsonataFunction BindPartialArguments(JsonataFunction function, IReadOnlyList<object?> boundArguments)
     {
-        var placeholders = Enumerable.Range(0, known.Count).Where(position => known[position] is JsonataNode).ToList();
-        return new JsonataFunction(placeholders.Count, given =>
+        var placeholders = Enumerable.Range(0, boundArguments.Count).Where(position => boundArguments[position] is JsonataNode).ToList();
+        return new JsonataFunction(placeholders.Count, remainingArguments =>
         {
-            var arguments = known.ToArray();
+            var arguments = boundArguments.ToArray();
             for (var i = 0; i < placeholders.Count; i++)
             {
-                arguments[placeholders[i]] = i < given.Count ? given[i] : Nothing;
+                arguments[placeholders[i]] = i < remainingArguments.Count ? remainingArguments[i] : Nothing;
             }
 
             return function.Apply(arguments);
@@ -547,6 +554,7 @@ internal sealed class JsonataEvaluator
 
     private object? ApplyOperator(JsonataNode node, object? input, JsonataScope scope)
     {
+        // In "x ~> f(y)", x is evaluated below as an argument of the call, so it must not be evaluated here too.
         var left = node.Text == "~>" && node.Parts[1].Kind == JsonataKind.Call
             ? null
             : Evaluate(node.Parts[0], input, scope);

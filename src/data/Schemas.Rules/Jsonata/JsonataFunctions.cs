@@ -9,6 +9,7 @@ internal static class JsonataFunctions
 {
     private static readonly object Nothing = JsonataValues.Nothing;
 
+    /// <summary>Each entry has a signature (see <see cref="JsonataSignature"/>) and a function of the arguments.</summary>
     private static readonly Dictionary<string, JsonataBuiltIn> General = new()
     {
         ["count"] = new("a", static a => (long)GetInputItems(a).Count, TakesNothing: true),
@@ -227,12 +228,12 @@ internal static class JsonataFunctions
 
     private static object WrapNull(object? value) => value ?? JsonataBuiltIn.Null;
 
-    /// <param name="isBehind">
+    /// <param name="comparer">
     /// Returns true if its first argument belongs after its second. Null for the natural order of numbers or strings.
     /// </param>
-    private static JsonataList SortItems(IReadOnlyList<object?> items, JsonataFunction? isBehind)
+    private static JsonataList SortItems(IReadOnlyList<object?> items, JsonataFunction? comparer)
     {
-        if (isBehind is null
+        if (comparer is null
             && items.Count > 1
             && !items.All(ValueOrder.IsNumber)
             && !items.All(item => item is string))
@@ -244,12 +245,12 @@ internal static class JsonataFunctions
 
         int CompareItems(object? left, object? right)
         {
-            if (isBehind is null)
+            if (comparer is null)
             {
                 return ValueOrder.Compare(left, right) ?? 0;
             }
 
-            return JsonataValues.IsTrue(isBehind.Call(left, right)) ? 1 : 0;
+            return JsonataValues.IsTrue(comparer.Call(left, right)) ? 1 : 0;
         }
     }
 }

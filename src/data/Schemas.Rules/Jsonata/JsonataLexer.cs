@@ -15,6 +15,8 @@ internal enum JsonataTokenKind
     Text,
     Number,
     Pattern,
+
+    /// <summary>An operator or a punctuation mark.</summary>
     Sign,
 }
 
@@ -69,10 +71,10 @@ internal sealed class JsonataLexer(string text)
             return ReadNumber(start);
         }
 
-        if (Array.Find(Signs, sign => string.CompareOrdinal(text, start, sign, 0, 2) == 0) is { } two)
+        if (Array.Find(Signs, sign => string.CompareOrdinal(text, start, sign, 0, 2) == 0) is { } operatorText)
         {
             _at += 2;
-            return new JsonataToken(JsonataTokenKind.Sign, two, start);
+            return new JsonataToken(JsonataTokenKind.Sign, operatorText, start);
         }
 
         if (".[]{}(),@#;:?+-*/%|=<>^&~!".Contains(first, StringComparison.Ordinal))
@@ -129,12 +131,21 @@ internal sealed class JsonataLexer(string text)
 
     private JsonataToken ReadNumber(int start)
     {
-        var isWhole = true;
-        while (_at < text.Length && (char.IsAsciiDigit(text[_at]) || text[_at] is 'e' or 'E'
-            || (text[_at] == '.' && isWhole && _at + 1 < text.Length && char.IsAsciiDigit(text[_at + 1]))))
+        var isInteger = true;
+        while (_at < text.Length)
         {
-            isWhole &= char.IsAsciiDigit(text[_at]);
-            _at += text[_at] is 'e' or 'E' && _at + 1 < text.Length && text[_at + 1] is '+' or '-' ? 2 : 1;
+            var next = _at + 1 < text.Length ? text[_at + 1] : '\0';
+            var isDigit = char.IsAsciiDigit(text[_at]);
+            var startsExponent = text[_at] is 'e' or 'E';
+            var startsFraction = text[_at] == '.' && isInteger && char.IsAsciiDigit(next);
+            if (!isDigit && !startsExponent && !startsFraction)
+            {
+                break;
+            }
+
+            isInteger &= isDigit;
+            var isSignedExponent = startsExponent && next is '+' or '-';
+            _at += isSignedExponent ? 2 : 1;
         }
 
         var digits = text[start.._at];
@@ -156,6 +167,7 @@ internal sealed class JsonataLexer(string text)
             if (text[_at] == '/' && depth == 0)
             {
                 var pattern = text[(start + 1).._at++];
+                // The flags are the run of 'i' and 'm' characters after the closing slash.
                 var flags = text[_at..^text.AsSpan(_at).TrimStart("im").Length];
                 _at += flags.Length;
                 if (pattern.Length == 0)

@@ -9,6 +9,7 @@ internal static partial class JsonataNumbers
 {
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 
+    /// <summary>Each entry has a signature (see <see cref="JsonataSignature"/>) and a function of the arguments.</summary>
     public static Dictionary<string, JsonataBuiltIn> Functions { get; } = new()
     {
         ["number"] = new("(nsb)-", static args => args[0] switch
@@ -119,6 +120,7 @@ internal static partial class JsonataNumbers
         }
     }
 
+    /// <summary>A decimal number, or an integer with the prefix 0x, 0o or 0b.</summary>
     [GeneratedRegex(@"\A(?:-?[0-9]+(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?|0[xX][0-9a-fA-F]+|0[oO][0-7]+|0[bB][01]+)\z")]
     private static partial Regex Number();
 

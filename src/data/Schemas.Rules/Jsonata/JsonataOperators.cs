@@ -18,10 +18,10 @@ internal static class JsonataOperators
             case "!=":
                 return !isMissing && !JsonataValues.AreEqual(left, right);
             case "&":
-                var before = JsonataText.Of(left);
-                var behind = JsonataText.Of(right);
-                RuleBudget.SpendOnText((long)before.Length + behind.Length);
-                return before + behind;
+                var leftText = JsonataText.Of(left);
+                var rightText = JsonataText.Of(right);
+                RuleBudget.SpendOnText((long)leftText.Length + rightText.Length);
+                return leftText + rightText;
             case "in":
                 return !isMissing && JsonataValues.ListOf(right).Any(item => JsonataValues.AreEqual(left, item));
             case "<" or "<=" or ">" or ">=":
@@ -44,11 +44,11 @@ internal static class JsonataOperators
     }
 
     private static void RequireOperandTypes(
-        string sign, object? left, object? right, Func<object?, bool> isValid, string what)
+        string sign, object? left, object? right, Func<object?, bool> isValid, string expectedTypes)
     {
         if ((left != JsonataValues.Nothing && !isValid(left)) || (right != JsonataValues.Nothing && !isValid(right)))
         {
-            throw new JsonataException($"'{sign}' takes {what}.");
+            throw new JsonataException($"'{sign}' takes {expectedTypes}.");
         }
     }
 

@@ -6,6 +6,7 @@ internal sealed class JsonataParser
     private const int MaxLength = 100_000;
     private const int MaxDepth = 100;
     private const int MaxOperations = 1000;
+    private const int NegationPrecedence = 70;
 
     /// <summary>The precedence (left binding power) of each operator. A higher number binds more tightly.</summary>
     private static readonly Dictionary<string, int> Powers = new()
@@ -92,7 +93,8 @@ internal sealed class JsonataParser
         }
     }
 
-    private JsonataNode ReadExpression(int power)
+    /// <param name="minPrecedence">Only operators above this precedence are read; 0 reads a whole expression.</param>
+    private JsonataNode ReadExpression(int minPrecedence)
     {
         _depth++;
         if (_depth > MaxDepth)
@@ -101,7 +103,7 @@ internal sealed class JsonataParser
         }
 
         var left = ReadValue();
-        while (_token.Kind == JsonataTokenKind.Sign && Powers.TryGetValue(_token.Text, out var next) && power < next)
+        while (_token.Kind == JsonataTokenKind.Sign && Powers.TryGetValue(_token.Text, out var nextPrecedence) && minPrecedence < nextPrecedence)
         {
             _operations++;
             if (_operations > MaxOperations)
@@ -109,7 +111,7 @@ internal sealed class JsonataParser
                 throw new JsonataException($"The expression has more than {MaxOperations} operations.");
             }
 
-            left = ReadOperator(left, next);
+            left = ReadOperator(left, nextPrecedence);
         }
 
         _depth--;
@@ -143,7 +145,7 @@ internal sealed class JsonataParser
             case "**":
                 return new JsonataNode(JsonataKind.Descendants);
             case "-":
-                var operand = ReadExpression(70);
+                var operand = ReadExpression(NegationPrecedence);
                 if (operand is { Kind: JsonataKind.Literal, Value: long or double })
                 {
                     return operand with { Value = JsonataValues.Negate(operand.Value) };
@@ -244,14 +246,14 @@ internal sealed class JsonataParser
         return new JsonataNode(JsonataKind.Lambda, "", body) { Parameters = parameters, Value = signature };
     }
 
-    private JsonataNode ReadOperator(JsonataNode left, int power)
+    private JsonataNode ReadOperator(JsonataNode left, int precedence)
     {
         var sign = _token.Text;
         _token = _lexer.Next(afterValue: false);
         switch (sign)
         {
             case ".":
-                return AppendPathStep(left, ReadExpression(power));
+                return AppendPathStep(left, ReadExpression(precedence));
             case "[":
                 return ReadFilter(left);
             case "(":
@@ -284,9 +286,10 @@ internal sealed class JsonataParser
                     throw new JsonataException("The expression is no JSONata: ':=' needs a variable before it.");
                 }
 
-                return new JsonataNode(JsonataKind.Binding, left.Text, ReadExpression(power - 1));
+                // Lowering the precedence by one makes the assignment right-associative.
+                return new JsonataNode(JsonataKind.Binding, left.Text, ReadExpression(precedence - 1));
             default:
-                return new JsonataNode(JsonataKind.Binary, sign, left, ReadExpression(power));
+                return new JsonataNode(JsonataKind.Binary, sign, left, ReadExpression(precedence));
         }
     }
 

@@ -19,7 +19,7 @@ internal static class JsonataPatterns
             var regex =
                 new RegularExpression(flags.Length > 0 ? $"(?{flags}){pattern}" : pattern, RegexDialect.JavaScript);
             return new JsonataFunction(
-                1,
+                Takes: 1,
                 arguments => arguments is [string text, ..]
                     ? DescribeNextMatch(FindMatches(text, regex).GetEnumerator())
                     : Nothing)
@@ -66,14 +66,14 @@ internal static class JsonataPatterns
         yield return text[start..];
     }
 
-    /// <param name="with">A string, or a function of the match.</param>
-    public static string Replace(string text, object? matcher, object? with, object? max)
+    /// <param name="replacement">A string, or a function of the match.</param>
+    public static string Replace(string text, object? matcher, object? replacement, object? max)
     {
         var result = new StringBuilder();
         var start = 0;
         foreach (var match in Find(text, matcher, max))
         {
-            var part = with switch
+            var part = replacement switch
             {
                 string literal when matcher is string => literal,
                 string template => ExpandTemplate(template, match),
@@ -101,7 +101,7 @@ internal static class JsonataPatterns
         }
 
         var match = matches.Current.Describe(withIndex: false, withRange: true);
-        match["next"] = new JsonataFunction(0, _ => DescribeNextMatch(matches));
+        match["next"] = new JsonataFunction(Takes: 0, _ => DescribeNextMatch(matches));
         return match;
     }
 
@@ -146,46 +146,47 @@ internal static class JsonataPatterns
             if ((Member(found, "match"), Member(found, "start"), Member(found, "end"))
                 is not (string match, long start, long end))
             {
-                throw NoMatch();
+                throw CreateInvalidMatchError();
             }
 
             var groups = JsonataValues.ListOf(Member(found, "groups"));
             yield return new JsonataMatch(match, checked((int)start), checked((int)end), groups);
 
-            var findNext = Member(found, "next") as JsonataFunction ?? throw NoMatch();
+            var findNext = Member(found, "next") as JsonataFunction ?? throw CreateInvalidMatchError();
             found = findNext.Apply([]);
         }
 
         static object? Member(object? value, string name) =>
             value is ValueMap map && map.TryGet(name, out var member) ? member : Nothing;
 
-        static JsonataException NoMatch() =>
+        static JsonataException CreateInvalidMatchError() =>
             new("A function that stands for a pattern must give an object with match, start, end, groups and next.");
     }
 
     /// <summary>
     /// Expands a replacement template: <c>$1</c> is a group, <c>$0</c> the whole match, and <c>$$</c> a dollar sign.
     /// </summary>
-    private static string ExpandTemplate(string with, JsonataMatch match)
+    private static string ExpandTemplate(string template, JsonataMatch match)
     {
         var result = new StringBuilder();
-        for (var i = 0; i < with.Length; i++)
+        for (var i = 0; i < template.Length; i++)
         {
-            if (with[i] != '$' || i + 1 == with.Length || !(with[i + 1] == '$' || char.IsAsciiDigit(with[i + 1])))
+            var startsPlaceholder = template.AsSpan(i) is ['$', '$' or (>= '0' and <= '9'), ..];
+            if (!startsPlaceholder)
             {
-                result.Append(with[i]);
+                result.Append(template[i]);
                 continue;
             }
 
             i++;
-            var group = with[i] == '$' ? -1 : with[i] - '0';
+            var group = template[i] == '$' ? -1 : template[i] - '0';
             // Further digits belong to the group number as long as such a group exists.
             while (group > 0
-                && i + 1 < with.Length
-                && char.IsAsciiDigit(with[i + 1])
-                && (group * 10) + with[i + 1] - '0' <= match.Groups.Count)
+                && i + 1 < template.Length
+                && char.IsAsciiDigit(template[i + 1])
+                && (group * 10) + template[i + 1] - '0' <= match.Groups.Count)
             {
-                group = (group * 10) + with[++i] - '0';
+                group = (group * 10) + template[++i] - '0';
             }
 
             var part = group switch

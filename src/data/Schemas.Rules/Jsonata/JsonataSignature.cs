@@ -5,6 +5,11 @@ namespace Milena.Schemas.Rules;
 /// <summary>
 /// The types of a function's parameters, as in <c>s-nn?:s</c>. Built-in functions and lambdas use the same notation.
 /// </summary>
+/// <remarks>
+/// Type symbols: s string, n number, b boolean, l null, a array, o object, f function, u any primitive, j any JSON type,
+/// x any type. Internally, m is a missing value. <c>(sf)</c> is a choice of types, and <c>a&lt;n&gt;</c> an array of
+/// numbers. The return type after the colon is ignored.
+/// </remarks>
 internal sealed class JsonataSignature
 {
     private static readonly object Nothing = JsonataValues.Nothing;
@@ -17,17 +22,17 @@ internal sealed class JsonataSignature
     {
         for (var at = 0; at < text.Length && text[at] != ':'; at++)
         {
-            var sign = text[at];
+            var symbol = text[at];
             var start = at + 1;
-            if (sign is '(' or '<')
+            if (symbol is '(' or '<')
             {
                 at = FindClosingBracket(text, at);
             }
 
-            switch (sign)
+            switch (symbol)
             {
                 case '-' or '?' or '+' when _parameters.Count > 0:
-                    _parameters[^1] = _parameters[^1] with { Options = _parameters[^1].Options + sign };
+                    _parameters[^1] = _parameters[^1] with { Options = _parameters[^1].Options + symbol };
                     break;
                 case '<' when _parameters is [.., { Types: "a" or "f" } last]:
                     _parameters[^1] = last with
@@ -39,7 +44,7 @@ internal sealed class JsonataSignature
                     _parameters.Add(new Parameter(text[start..at]));
                     break;
                 default:
-                    _parameters.Add(new Parameter(ExpandTypeSymbol(sign.ToString())));
+                    _parameters.Add(new Parameter(ExpandTypeSymbol(symbol.ToString())));
                     break;
             }
         }
@@ -72,7 +77,7 @@ internal sealed class JsonataSignature
     public List<object?>? BindArguments(IReadOnlyList<object?> given, object? context)
     {
         var counts = new int[Count];
-        if (!TryDistributeArguments(given, counts, 0, 0))
+        if (!TryDistributeArguments(given, counts, parameterIndex: 0, argumentIndex: 0))
         {
             return null;
         }
@@ -103,10 +108,8 @@ internal sealed class JsonataSignature
                     return null;
                 }
 
-                arguments.Add(
-                    parameter.Types == "a" && GetTypeSymbol(value) is not ('a' or 'm')
-                        ? new JsonataList(isFound: false) { value }
-                        : value);
+                var needsArrayWrapper = parameter.Types == "a" && GetTypeSymbol(value) is not ('a' or 'm');
+                arguments.Add(needsArrayWrapper ? new JsonataList(isFound: false) { value } : value);
             }
         }
 
@@ -137,25 +140,26 @@ internal sealed class JsonataSignature
     /// <summary>
     /// Finds how many arguments each parameter gets. Earlier parameters take as many as possible, with backtracking.
     /// </summary>
-    private bool TryDistributeArguments(IReadOnlyList<object?> given, int[] counts, int index, int next)
+    private bool TryDistributeArguments(IReadOnlyList<object?> given, int[] counts, int parameterIndex, int argumentIndex)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
-        if (index == Count)
+        if (parameterIndex == Count)
         {
-            return next == given.Count;
+            return argumentIndex == given.Count;
         }
 
-        var parameter = _parameters[index];
+        var parameter = _parameters[parameterIndex];
         var count = 0;
-        while (next + count < given.Count && (count == 0 || parameter.Has('+')) && parameter.Takes(given[next + count]))
+        while (argumentIndex + count < given.Count && (count == 0 || parameter.Has('+')) && parameter.Takes(given[argumentIndex + count]))
         {
             count++;
         }
 
-        for (; count > 0 || (count == 0 && (parameter.Has('?') || parameter.Has('-'))); count--)
+        var minCount = parameter.Has('?') || parameter.Has('-') ? 0 : 1;
+        for (; count >= minCount; count--)
         {
-            counts[index] = count;
-            if (TryDistributeArguments(given, counts, index + 1, next + count))
+            counts[parameterIndex] = count;
+            if (TryDistributeArguments(given, counts, parameterIndex + 1, argumentIndex + count))
             {
                 return true;
             }

@@ -16,8 +16,9 @@ internal static partial class JsonataStrings
     private const string Reserved = ";/?:@&=+$,#";
 
     private static readonly object Nothing = JsonataValues.Nothing;
-    private static readonly UTF8Encoding Utf8 = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
+    /// <summary>The functions by name. For the notation of signatures, see <see cref="JsonataSignature"/>.</summary>
     public static Dictionary<string, JsonataBuiltIn> Functions { get; } = new()
     {
         ["string"] = new("x-b?", static a => JsonataText.Of(a[0], a[1] is true)),
@@ -54,9 +55,9 @@ internal static partial class JsonataStrings
 
     private static JsonataBuiltIn DefineFunction(Func<string, object> apply) => new("s-", a => apply((string)a[0]!));
 
-    /// <param name="others">The signature of the parameters after the string.</param>
-    private static JsonataBuiltIn DefineFunction(string others, Func<string, IReadOnlyList<object?>, object?> apply) =>
-        new($"s-{others}", a => apply((string)a[0]!, a));
+    /// <param name="remainingSignature">The signature of the parameters after the string.</param>
+    private static JsonataBuiltIn DefineFunction(string remainingSignature, Func<string, IReadOnlyList<object?>, object?> apply) =>
+        new($"s-{remainingSignature}", a => apply((string)a[0]!, a));
 
     private static int IndexOf(string text, object? part) =>
         part is string known ? text.IndexOf(known, StringComparison.Ordinal) : -1;
@@ -89,13 +90,13 @@ internal static partial class JsonataStrings
         return Math.Abs(width) <= MaxPadding ? Pad(text, (int)width, characters) : null;
     }
 
-    private static string EncodeUrl(string text, string kept) => string.Concat(Utf8.GetBytes(text).Select(value =>
-        char.IsAsciiLetterOrDigit((char)value) || kept.Contains((char)value, StringComparison.Ordinal)
+    private static string EncodeUrl(string text, string unescaped) => string.Concat(Utf8.GetBytes(text).Select(value =>
+        char.IsAsciiLetterOrDigit((char)value) || unescaped.Contains((char)value, StringComparison.Ordinal)
             ? ((char)value).ToString()
             : string.Create(CultureInfo.InvariantCulture, $"%{value:X2}")));
 
-    /// <param name="kept">The characters that stay encoded.</param>
-    private static string DecodeUrl(string text, string kept) => Escapes().Replace(text, escapes =>
+    /// <param name="leftEncoded">The characters that stay encoded.</param>
+    private static string DecodeUrl(string text, string leftEncoded) => Escapes().Replace(text, escapes =>
     {
         if (escapes.Length <= 1)
         {
@@ -103,7 +104,7 @@ internal static partial class JsonataStrings
         }
 
         var bytes = Convert.FromHexString(escapes.Value.Replace("%", "", StringComparison.Ordinal));
-        return kept.Contains((char)bytes[0], StringComparison.Ordinal) ? escapes.Value : Utf8.GetString(bytes);
+        return leftEncoded.Contains((char)bytes[0], StringComparison.Ordinal) ? escapes.Value : Utf8.GetString(bytes);
     });
 
     /// <param name="from">The start position. A negative one counts from the end.</param>
@@ -114,11 +115,11 @@ internal static partial class JsonataStrings
         return string.Concat(characters.Skip(start).Take((int)Math.Clamp(length ?? int.MaxValue, 0, int.MaxValue)));
     }
 
-    private static string Pad(string text, int width, string with)
+    private static string Pad(string text, int width, string filler)
     {
         RuleBudget.Spend(Math.Abs((long)width));
         var missing = Math.Abs(width) - (int)CelStrings.LengthOf(text);
-        var characters = with.EnumerateRunes().ToList();
+        var characters = filler.EnumerateRunes().ToList();
         var padding = string.Concat(
             Enumerable.Range(0, Math.Max(0, missing)).Select(i => characters[i % characters.Count]));
         return width < 0 ? padding + text : text + padding;

@@ -9,11 +9,20 @@ namespace Milena.Schemas.Rules;
 /// </summary>
 internal static class JsonataText
 {
-    public static string Of(object? value, bool pretty = false) =>
-        value as string
-            ?? (value == JsonataValues.Nothing || value is JsonataFunction
-                ? ""
-                : WriteValue(new StringBuilder(), value, pretty, 0).ToString());
+    public static string Of(object? value, bool pretty = false)
+    {
+        if (value is string text)
+        {
+            return text;
+        }
+
+        if (value == JsonataValues.Nothing || value is JsonataFunction)
+        {
+            return "";
+        }
+
+        return WriteValue(new StringBuilder(), value, pretty, depth: 0).ToString();
+    }
 
     /// <summary>
     /// Formats a number with the fewest digits that round-trip, and with an exponent only below 1e-6 and from 1e21 on.
@@ -33,7 +42,9 @@ internal static class JsonataText
         var (mantissa, exponent) = Scientific(Math.Abs(number));
         var digits = mantissa.Replace(".", "", StringComparison.Ordinal).TrimStart('0');
         var dot = mantissa.IndexOf('.', StringComparison.Ordinal);
-        var point = exponent + digits.Length - (dot < 0 ? 0 : mantissa.Length - dot - 1);
+        var fractionLength = dot < 0 ? 0 : mantissa.Length - dot - 1;
+        // The position of the decimal point, counted from the first significant digit: 2 for 12.5, and -1 for 0.05.
+        var point = exponent + digits.Length - fractionLength;
         digits = digits.TrimEnd('0');
         return (number < 0 ? "-" : "") + point switch
         {

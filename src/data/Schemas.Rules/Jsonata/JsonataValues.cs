@@ -103,8 +103,8 @@ internal static class JsonataValues
     }
 
     /// <summary>
-    /// A stable merge sort. The comparison may throw, and .NET's sort would catch and rethrow that exception, which
-    /// uses up the stack if an expression sorts inside a comparison.
+    /// A stable merge sort. .NET's sort is not used because it catches and rethrows exceptions from the comparison.
+    /// If an expression nests sorts inside comparisons, those rethrows exhaust the stack.
     /// </summary>
     public static List<T> Sort<T>(IReadOnlyList<T> items, Func<T, T, int> compare)
     {
@@ -140,7 +140,7 @@ internal static class JsonataValues
         RuleBudget.Spend();
         return value switch
         {
-            bool known => known,
+            bool flag => flag,
             string text => text.Length > 0,
             long or ulong or double => NumberOf(value) != 0,
             ValueMap map => map.Count > 0,

@@ -15,12 +15,14 @@ internal sealed record FieldContext(
     ValueMap Message, string FullName, string Name, string TypeName, IReadOnlyList<string> Tags)
 {
     /// <summary>
-    /// The type of a field that holds fields. A change sees it before them, and its result is ignored.
+    /// The type name of a nested record. A <see cref="FieldChange"/> is called for the record before its fields, and
+    /// the result of that call is ignored.
     /// </summary>
     public const string Record = "RECORD";
 
     /// <summary>
-    /// The type of a value that rules cannot change. A rule that encrypts has to see it, to refuse the record.
+    /// The type name of a value that rules cannot change. It is still visited, so that an encryption rule that selects
+    /// the value can reject the record.
     /// </summary>
     public const string Other = "OTHER";
 }
@@ -58,12 +60,13 @@ internal abstract class DataValues(IJsonCodec? codec)
     public abstract void Write(object? value, IBufferWriter<byte> destination);
 
     /// <summary>
-    /// Names a field that <see cref="Read"/> leaves out; null if there is none. The bytes must have been read before.
+    /// Describes a field in the data that the schema lacks and <see cref="Read"/> drops; null if there is none. The
+    /// data must already have been read successfully.
     /// </summary>
     public virtual string? FindUnknown(ReadOnlySpan<byte> data) => null;
 
-    /// <summary>Adds what <see cref="Read"/> has left out to data in which only scalars were changed.</summary>
-    /// <exception cref="FormatException">It has no place there.</exception>
+    /// <summary>Copies the unknown fields of the original data into rewritten data that differs only in scalars.</summary>
+    /// <exception cref="FormatException">The structure has changed, so unknown fields would be lost.</exception>
     public virtual ReadOnlyMemory<byte> KeepUnknown(ReadOnlySpan<byte> before, ReadOnlyMemory<byte> after) => after;
 
     /// <summary>Converts a value to the JSON encoding of the schema's format, which JSONata works on.</summary>
@@ -118,7 +121,7 @@ internal abstract class DataValues(IJsonCodec? codec)
     }
 
     /// <summary>
-    /// Widens a scalar as the readers of <c>Schemas</c> return it: expressions have only 64-bit numbers.
+    /// Widens an int to long and a float to double, because expressions have only 64-bit numbers.
     /// </summary>
     [return: NotNullIfNotNull(nameof(scalar))]
     protected static object? WidenNumber(object? scalar) => scalar switch
@@ -135,7 +138,7 @@ internal abstract class DataValues(IJsonCodec? codec)
     public abstract object? ChangeFields(object? value, FieldChange change);
 
     /// <summary>
-    /// Calls the check for every record and field that is not null, with the rules that stand at it in the schema.
+    /// Calls the check for every non-null record and field, passing the rules that the schema declares on it.
     /// </summary>
     public abstract void CheckFields(object? value, FieldCheck check);
 }

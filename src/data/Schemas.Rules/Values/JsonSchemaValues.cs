@@ -32,9 +32,10 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     }
 
     public override object? ChangeFields(object? value, FieldChange change) =>
-        ChangeFields(schema.Root, value, change, null, "$", 0);
+        ChangeFields(schema.Root, value, change, place: null, path: "$", depth: 0);
 
-    public override void CheckFields(object? value, FieldCheck check) => CheckFields(schema.Root, value, check, "$", 0);
+    public override void CheckFields(object? value, FieldCheck check) =>
+        CheckFields(schema.Root, value, check, path: "$", depth: 0);
 
     private static void CheckFields(JsonSchemaNode node, object? value, FieldCheck check, string path, int depth)
     {
@@ -83,13 +84,15 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                 return node.Parts.Aggregate(
                     value, (current, part) => ChangeFields(part, current, change, place, path, depth + 1));
             case (JsonSchemaKind.AnyOf or JsonSchemaKind.OneOf, _):
-                var fitting = FindMatchingAlternatives(node, value, depth);
-                foreach (var part in fitting.Count == 0 ? node.Parts : fitting.Skip(1))
+                // Only the first matching alternative may change the value. The other matches, or all alternatives if
+                // none matches, are visited read-only.
+                var matching = FindMatchingAlternatives(node, value, depth);
+                foreach (var part in matching.Count == 0 ? node.Parts : matching.Skip(1))
                 {
                     ChangeFields(part, value, MakeReadOnly(change), place, path, depth + 1);
                 }
 
-                return fitting.Count == 0 ? value : ChangeFields(fitting[0], value, change, place, path, depth + 1);
+                return matching.Count == 0 ? value : ChangeFields(matching[0], value, change, place, path, depth + 1);
             case (JsonSchemaKind.Array, IReadOnlyList<object?> list):
                 var items = node.GetNode(node.Json["items"]);
                 return list.Select((item, i) => ChangeFields(items, item, change, place, $"{path}[{i}]", 0)).ToList();
@@ -110,7 +113,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                             change,
                             new FieldContext(map, fullName, name, "", ReadTags(property)),
                             fullName,
-                            0);
+                            depth: 0);
                     }
                 }
 
@@ -123,8 +126,8 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
     }
 
     /// <summary>
-    /// Shows the change the values that it cannot change: those that other keywords than properties and items describe
-    /// or tag.
+    /// Visits, read-only, the values that are described or tagged through keywords other than <c>properties</c> and
+    /// <c>items</c>. Rules cannot change these values, but an encryption rule must see them to reject the record.
     /// </summary>
     private static void VisitUnchangeableValues(
         JsonSchemaNode node, object? value, FieldChange change, FieldContext? place, string path, int depth)
@@ -155,12 +158,12 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
                 VisitSubschema(json["else"], value, place, path);
                 break;
             case (JsonSchemaKind.Array, IReadOnlyList<object?> list):
-                var positions = (json["prefixItems"] ?? json["items"])?.Items ?? [];
+                var positionalSchemas = (json["prefixItems"] ?? json["items"])?.Items ?? [];
                 for (var i = 0; i < list.Count; i++)
                 {
                     VisitTags(json["items"], list[i], place);
                     VisitSubschema(
-                        i < positions.Count ? positions[i] : json["additionalItems"] ?? json["unevaluatedItems"],
+                        i < positionalSchemas.Count ? positionalSchemas[i] : json["additionalItems"] ?? json["unevaluatedItems"],
                         list[i],
                         place,
                         $"{path}[]");
@@ -180,29 +183,29 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
 
                 foreach (var (name, member) in map.Where(member => json["properties"]?[(string)member.Key] is null))
                 {
-                    var within = new FieldContext(map, $"{path}.{name}", (string)name, "", []);
+                    var memberContext = new FieldContext(map, $"{path}.{name}", (string)name, "", []);
                     VisitSubschema(
                         json["additionalProperties"] ?? json["unevaluatedProperties"] ?? JsonData.True,
                         member,
-                        within,
-                        within.FullName);
+                        memberContext,
+                        memberContext.FullName);
                     // A serializer may spell the name of a property in another case than the schema, as .NET's does by
                     // default.
-                    foreach (var (spelled, property) in json["properties"]?.Members ?? [])
+                    foreach (var (declaredName, property) in json["properties"]?.Members ?? [])
                     {
-                        if (spelled.Equals(within.Name, StringComparison.OrdinalIgnoreCase))
+                        if (declaredName.Equals(memberContext.Name, StringComparison.OrdinalIgnoreCase))
                         {
                             VisitSubschema(
                                 property,
                                 member,
-                                within with { FullName = $"{path}.{spelled}", Tags = ReadTags(property) },
-                                $"{path}.{spelled}");
+                                memberContext with { FullName = $"{path}.{declaredName}", Tags = ReadTags(property) },
+                                $"{path}.{declaredName}");
                         }
                     }
 
                     foreach (var (_, pattern) in json["patternProperties"]?.Members ?? [])
                     {
-                        VisitSubschema(pattern, member, within, within.FullName);
+                        VisitSubschema(pattern, member, memberContext, memberContext.FullName);
                     }
                 }
 
@@ -224,22 +227,21 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
             }
         }
 
-        // Takes the schema as it is written, because the node of a reference lacks the tags beside "$ref". Tags of the
-        // whole record mean no field.
-        void VisitTags(JsonData? part, object? partValue, FieldContext? at)
+        // Reports the tags that a subschema adds to a field. It takes the raw JSON, because a resolved reference loses
+        // the tags written next to "$ref". Tags on the root object belong to no field, and are ignored.
+        void VisitTags(JsonData? part, object? partValue, FieldContext? field)
         {
-            if (part is not null
-                && (at is not null || partValue is not ValueMap)
-                && ReadTags(part) is { Count: > 0 } tags
-                && tags.Except(at?.Tags ?? []).ToList() is { Count: > 0 } inner)
+            var isRootObject = field is null && partValue is ValueMap;
+            if (part is null || isRootObject || ReadTags(part) is not { Count: > 0 } tags)
             {
-                change(
-                    (at ?? new FieldContext(new ValueMap(), path, "", "", [])) with
-                    {
-                        TypeName = FieldContext.Other,
-                        Tags = inner,
-                    },
-                    partValue);
+                return;
+            }
+
+            var additionalTags = tags.Except(field?.Tags ?? []).ToList();
+            if (additionalTags.Count > 0)
+            {
+                field ??= new FieldContext(new ValueMap(), path, Name: "", TypeName: "", Tags: []);
+                change(field with { TypeName = FieldContext.Other, Tags = additionalTags }, partValue);
             }
         }
     }
@@ -250,7 +252,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
         return value;
     };
 
-    /// <summary>The alternatives that a value fits. If it is valid for none, those of its type.</summary>
+    /// <summary>The alternatives for which the value is valid or, if there are none, those that match its type.</summary>
     private static List<JsonSchemaNode> FindMatchingAlternatives(JsonSchemaNode node, object? value, int depth)
     {
         var fitting = node.Parts.Where(part => MatchesType(part, value, depth + 1)).ToList();

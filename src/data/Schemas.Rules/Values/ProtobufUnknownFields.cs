@@ -3,12 +3,13 @@ using System.Globalization;
 namespace Milena.Schemas.Rules;
 
 /// <summary>
-/// Finds the fields of Protobuf data that its schema lacks, and carries them over. The data must have been read before.
+/// Finds and preserves the fields in Protobuf data that its schema does not declare. The data must already have been
+/// read successfully, because this class does not validate it.
 /// </summary>
 internal static class ProtobufUnknownFields
 {
-    /// <param name="countsAny">Whether a <c>google.protobuf.Any</c> counts, whose content may have such fields.</param>
-    /// <returns>Words for the first such field; null if there is none.</returns>
+    /// <param name="countsAny">Whether to also report a <c>google.protobuf.Any</c>, which may hide unknown fields.</param>
+    /// <returns>A description of the first unknown field; null if there is none.</returns>
     public static string? Find(ProtoShape shape, ReadOnlySpan<byte> data, bool countsAny, int depth = 0)
     {
         if (countsAny && shape.Name == "google.protobuf.Any")
@@ -42,14 +43,14 @@ internal static class ProtobufUnknownFields
     /// Writes <paramref name="after"/> with the unknown fields of <paramref name="before"/>. The two may differ only in
     /// scalars.
     /// </summary>
-    /// <exception cref="FormatException">They do not have the same messages.</exception>
+    /// <exception cref="FormatException">The two inputs do not contain the same nested messages.</exception>
     public static void Keep(
-        ProtoShape shape, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, ProtoEncoder to, int depth = 0)
+        ProtoShape shape, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, ProtoEncoder output, int depth = 0)
     {
         if (shape.Form != ProtoForm.Fields)
         {
             // Rules for fields do not look into well-known types.
-            to.WriteRaw(before);
+            output.WriteRaw(before);
             return;
         }
 
@@ -62,41 +63,42 @@ internal static class ProtobufUnknownFields
             if (shape.Find(number) is not { Message: { } type } field)
             {
                 decoder.TrySkip(number, wire, depth);
-                to.WriteRaw(after[start..decoder.At]);
+                output.WriteRaw(after[start..decoder.At]);
                 continue;
             }
 
             decoder.TryReadContent(number, wire, depth, out var content);
-            var existedBefore = messages.Remove(IdentifyOccurrence(field, content, counts), out var old);
+            var existedBefore = messages.Remove(IdentifyOccurrence(field, content, counts), out var originalBytes);
             if (!existedBefore && field.IsRepeated)
             {
                 throw CreateLostFieldsError(shape);
             }
 
             using var inner = new ProtoEncoder();
-            Keep(type, old?.ToArray(), content, inner, depth + 1);
-            to.WriteTag(number, wire);
+            Keep(type, originalBytes?.ToArray(), content, inner, depth + 1);
+            output.WriteTag(number, wire);
             if (wire == ProtoWire.StartGroup)
             {
-                to.WriteRaw(inner.Written);
-                to.WriteTag(number, ProtoWire.EndGroup);
+                output.WriteRaw(inner.Written);
+                output.WriteTag(number, ProtoWire.EndGroup);
             }
             else
             {
-                to.WriteContent(inner.Written);
+                output.WriteContent(inner.Written);
             }
         }
 
-        // Only the last member of a oneof counts.
+        // The remaining messages are missing from the new data. That is allowed only for members of a oneof, where a
+        // later member replaces an earlier one.
         if (messages.Keys.Any(place => shape.Find(place.Number)!.OneOf < 0))
         {
             throw CreateLostFieldsError(shape);
         }
 
-        to.WriteRaw(unknown.Written);
+        output.WriteRaw(unknown.Written);
     }
 
-    /// <summary>Copies the unknown fields of a message, and returns the messages in it.</summary>
+    /// <summary>Copies a message's unknown fields to <paramref name="unknown"/>, and returns its nested messages.</summary>
     private static Dictionary<(int Number, string Item), List<byte>> SplitOffUnknownFields(
         ProtoShape shape, ReadOnlySpan<byte> data, ProtoEncoder unknown, int depth)
     {
@@ -116,7 +118,8 @@ internal static class ProtobufUnknownFields
             }
             else if (decoder.TryReadContent(number, wire, depth, out var content))
             {
-                // The parts of a single message add up. A later entry of a map replaces the earlier one.
+                // Protobuf merges repeated occurrences of a singular message, so their bytes are concatenated. In a
+                // map, a later entry replaces an earlier one with the same key.
                 var place = IdentifyOccurrence(field, content, counts);
                 if (field.IsMap || !messages.TryGetValue(place, out var bytes))
                 {
@@ -156,6 +159,7 @@ internal static class ProtobufUnknownFields
         var decoder = new ProtoDecoder(entry);
         while (decoder.TryReadTag(out var number, out var wire))
         {
+            // The key is field 1 of a map entry.
             if (number != 1 || wire == ProtoWire.StartGroup)
             {
                 decoder.TrySkip(number, wire, 0);

@@ -9,12 +9,13 @@ namespace Milena.Schemas.Rules;
 /// <summary>Converts Protobuf messages. An enum becomes its number, and an unset field has its default value.</summary>
 /// <remarks>
 /// Messages are read and written through their JSON form, which the codec validates against the schema.
+/// A map field's message is its entry type, in which <c>Fields[0]</c> is the key and <c>Fields[1]</c> the value.
 /// </remarks>
 internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJsonCodec codec) : DataValues(codec)
 {
     /// <summary>
-    /// The length of a timestamp with six fractional digits. Protobuf writes three, six or nine, and .NET keeps only
-    /// seven.
+    /// The text length of a timestamp with six fractional digits. Protobuf writes three, six or nine digits and .NET
+    /// keeps only seven, so a longer text must be remembered in <see cref="ExactTexts"/>.
     /// </summary>
     private const int ExactTimeLength = 27;
 
@@ -24,9 +25,9 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
     /// <exception cref="FormatException">The schema has no message with that name.</exception>
     public static ProtobufValues Of(ProtobufSchema schema, ProtoShape message)
     {
-        var own = schema.Shapes.Find(message.Name)
+        var messageShape = schema.Shapes.Find(message.Name)
             ?? throw new FormatException($"The schema has no message '{message.Name}'.");
-        return new ProtobufValues(schema.Shapes, own, new ProtoJsonCodec(schema.Shapes, own));
+        return new ProtobufValues(schema.Shapes, messageShape, new ProtoJsonCodec(schema.Shapes, messageShape));
     }
 
     public override object? Read(ReadOnlySpan<byte> data)
@@ -52,9 +53,9 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
             return after;
         }
 
-        using var whole = new ProtoEncoder();
-        ProtobufUnknownFields.Keep(shape, before, after.Span, whole);
-        return whole.Written.ToArray();
+        using var merged = new ProtoEncoder();
+        ProtobufUnknownFields.Keep(shape, before, after.Span, merged);
+        return merged.Written.ToArray();
     }
 
     private static void CheckFields(ProtoShape? shape, object? value, FieldCheck check, string path)

@@ -26,8 +26,11 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     /// Whether a field is present. An Avro record always has all its fields, so there null counts as unset, as in
     /// Confluent's Java client.
     /// </summary>
-    public bool IsSet(string field) =>
-        TryGetValue(field, out var value) && (value is not null || Name is null || absent is not null);
+    public bool IsSet(string field)
+    {
+        var isAvroRecord = Name is not null && absent is null;
+        return TryGetValue(field, out var value) && (value is not null || !isAvroRecord);
+    }
 
     /// <summary>Gets a field's value, or its default if the field of a Protobuf message is not set.</summary>
     public bool TryGet(object key, out object? value)
@@ -52,10 +55,10 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     /// <returns>The remembered union branch; -1 if there is none, or if the value has been replaced since.</returns>
     public int FindBranch(object field, object union, object? value)
     {
-        if (_branches is not null && _branches.TryGetValue(field, out var kept)
-            && ReferenceEquals(kept.Union, union) && ReferenceEquals(kept.Value, value))
+        if (_branches is not null && _branches.TryGetValue(field, out var remembered)
+            && ReferenceEquals(remembered.Union, union) && ReferenceEquals(remembered.Value, value))
         {
-            return kept.Branch;
+            return remembered.Branch;
         }
 
         return -1;

@@ -33,6 +33,6 @@ public sealed class AvroDecimalAttribute(int precision, int scale) : Attribute
     /// <summary>The most digits that a value may have.</summary>
     public int Precision { get; } = precision;
 
-    /// <summary>How many of the digits stand after the point.</summary>
+    /// <summary>The number of digits after the decimal point.</summary>
     public int Scale { get; } = scale;
 }

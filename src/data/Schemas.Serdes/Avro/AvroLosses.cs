@@ -6,11 +6,11 @@ using System.Runtime.Serialization;
 
 namespace Milena.Schemas.Serdes;
 
-/// <summary>Refuses a value that holds data for which the schema of its type has no field. Thread-safe.</summary>
+/// <summary>Rejects a value that would lose data because its Avro schema has no field for a member. Thread-safe.</summary>
 /// <remarks>
-/// A member that cannot be set is no loss if a reader gets the same value for it, as when the constructor computes it.
-/// So such a member is compared with that of a copy, which is made as a reader makes it. Types without such members pay
-/// one comparison of types.
+/// A read-only member is not serialized. That loses nothing if deserialization produces the same value anyway, for
+/// example because the constructor computes it. So the check builds a copy the way a deserializer would, and compares the
+/// member in both objects. For types without such members, the check is a single type comparison.
 /// </remarks>
 internal sealed class AvroLosses<T>
 {

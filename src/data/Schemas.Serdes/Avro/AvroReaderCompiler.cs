@@ -316,7 +316,8 @@ internal sealed class AvroReaderCompiler
             return null;
         }
 
-        // The default scale says nothing about a member, and would turn 9.5 into 9.50000000000000.
+        // Drop trailing zeros if the schema has the default precision and scale. That scale was not chosen for this
+        // member, and would turn 9.5 into 9.50000000000000.
         var keepsZeros = Expression.Constant(digits != ClrType.DefaultDigits);
         return CallHelper(nameof(CompiledAvroHelpers.ToDecimal), bytes, Expression.Constant(digits.Scale), keepsZeros);
     }
@@ -348,17 +349,9 @@ internal sealed class AvroReaderCompiler
         AvroKind.Long => CallDecoder(nameof(AvroDecoder.ReadLong)),
         AvroKind.Float => CallDecoder(nameof(AvroDecoder.ReadFloat)),
         AvroKind.Double => CallDecoder(nameof(AvroDecoder.ReadDouble)),
-        AvroKind.String =>
-            Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadString), null, _data),
-        AvroKind.Bytes =>
-            Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
-        AvroKind.Fixed =>
-            Expression.Call(
-                typeof(CompiledAvroHelpers),
-                nameof(CompiledAvroHelpers.ReadFixed),
-                null,
-                _data,
-                Expression.Constant(writer.Size)),
+        AvroKind.String => CallHelper(nameof(CompiledAvroHelpers.ReadString), _data),
+        AvroKind.Bytes => CallHelper(nameof(CompiledAvroHelpers.ReadBytes), _data),
+        AvroKind.Fixed => CallHelper(nameof(CompiledAvroHelpers.ReadFixed), _data, Expression.Constant(writer.Size)),
         _ => null,
     };
 
@@ -367,7 +360,7 @@ internal sealed class AvroReaderCompiler
             _data, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
-        Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
+        Expression.Call(typeof(CompiledAvroHelpers), method, typeArguments: null, arguments);
 
     private static MethodCallExpression BuildFailure(Type type, string problem) =>
         Expression.Call(

@@ -1,9 +1,9 @@
 namespace Milena.Schemas.Serdes;
 
 /// <summary>
-/// The Avro schema of a record or enum, in place of the one that follows from its members. Values are written with this
-/// schema, and its defaults fill what the data of other versions lacks. <c>Milena.Schemas.Build</c> puts it on the
-/// types that it generates.
+/// Specifies the Avro schema of a record or enum, instead of deriving it from the type's members. Values are written with
+/// this schema, and its defaults are used for fields that are missing in data of other versions.
+/// <c>Milena.Schemas.Build</c> adds this attribute to the types that it generates.
 /// </summary>
 /// <param name="text">
 /// The schema's JSON, with all types that it uses. An invalid one is an <see cref="InvalidSchemaException"/> at first
