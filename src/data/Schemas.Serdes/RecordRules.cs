@@ -6,7 +6,8 @@ namespace Milena.Schemas.Serdes;
 
 /// <summary>The migration and the rules that run on data of one schema before it is read.</summary>
 /// <param name="Decryption">
-/// The writer's rules that decrypt, if the reader has another version; otherwise they are among the other rules.
+/// The decryption rules of the writer's version, if the reader uses a different version. If both use the same version,
+/// this is null and <paramref name="Rules"/> includes the decryption rules.
 /// </param>
 /// <param name="Migration">Null if the data is read with the schema that it was written with.</param>
 /// <param name="Rules">Null if there are no rules.</param>
@@ -86,7 +87,7 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         }
         catch (FormatException)
         {
-            // The schema has no such message. Reading reports that, as a record that can be skipped.
+            // The schema has no message at these indexes. The read that follows reports this as a skippable bad record.
             return ValueTask.CompletedTask;
         }
 

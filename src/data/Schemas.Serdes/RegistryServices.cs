@@ -32,8 +32,8 @@ public sealed class MilenaRegistryOptions
 
 /// <summary>Registers a schema registry's client for dependency injection.</summary>
 /// <remarks>
-/// Services ask for an <see cref="ISchemaRegistry"/>. The clients of <c>AddMilenaClient</c> and their hosted consumers
-/// and topologies then write and read the application's own types with schemas, unless a call names a serde.
+/// Inject <see cref="ISchemaRegistry"/> to use the registry. Clients added by <c>AddMilenaClient</c>, and their hosted
+/// consumers and topologies, serialize application types with schemas unless a call specifies its own serde.
 /// </remarks>
 public static class RegistryServices
 {

@@ -10,6 +10,10 @@ namespace Milena.Schemas.Serdes;
 /// <summary>
 /// Writes the id of a schema before the data or into a header. When reading, looks up the schema by that id.
 /// </summary>
+/// <remarks>
+/// A <see cref="Target"/> caches what is needed to write one schema to one topic. A <see cref="Source"/> caches what is
+/// needed to read one schema id. The frame is the bytes that identify the schema.
+/// </remarks>
 internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> format, SchemaSerdeOptions options)
     : IRecordSerde<T>
 {
@@ -26,7 +30,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     /// </summary>
     private readonly SharedResults<(string Topic, bool IsKey, ValueSchema Schema), Target> _resolving =
         new(TimeProvider.System);
-    private readonly Lazy<DataReader<T>> _schemalessReader = new(() => format.CreateReader(null));
+    private readonly Lazy<DataReader<T>> _schemalessReader = new(() => format.CreateReader(writer: null));
     private readonly RecordRules _rules = new(options, (registry as SchemaRegistryClient)?.Keys);
 
     /// <summary>Whether reading a record needs its schema. Otherwise one reader serves all records.</summary>
@@ -34,7 +38,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
     private readonly bool _validatesJson = options.ValidateJson && format.Format == SchemaFormat.Json;
 
-    /// <summary>Whether the options name a version that changes when a newer one is registered.</summary>
+    /// <summary>Whether the options select the subject's latest version, which can change at run time.</summary>
     private readonly bool _followsLatestVersion = options.SchemaId is null
         && (options.UseLatestVersion || options.UseLatestWithMetadata is not null);
 
@@ -483,7 +487,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         catch (InvalidSchemaException e)
             when (latest?.Rules is { Encrypts: true } && target.Registered.Rules is not { Encrypts: true })
         {
-            // Continuing with the current version would write in clear what the subject now encrypts.
+            // The new version encrypts, but cannot be used. Fail all writes, because the current version would write
+            // plaintext.
             ActivateTarget(
                 target with
                 {
@@ -535,8 +540,8 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         }
         catch (RegistryException e) when (IsMissingOrInvalidSchema(e) || WasReadWithoutSchema(key))
         {
-            // Cache the result: the registry will hardly give another response for the next record. Also, data that was
-            // already read without its schema is still read that way while the registry is down.
+            // Cache the failure, because the next record would almost certainly get the same response. An id that was
+            // already being read without its schema continues to be read that way while the registry is down.
             if (format.NeedsWritersSchema || _validatesJson)
             {
                 source = Source.Unreadable(key, e.Message, e);
@@ -704,7 +709,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         public FieldRules? FieldRules { get; init; }
 
         /// <summary>
-        /// A newer version that encrypts. It takes over when a record has been prepared for it, because it needs keys.
+        /// A newer version with encryption rules. It replaces this target only after its keys have been fetched.
         /// </summary>
         public Target? Next { get; set; }
 
@@ -728,6 +733,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
 
         public SourceKey Key { get; } = key;
 
+        /// <summary>False if the schema could not be loaded or used. The lookup is then retried later.</summary>
         public bool IsKnown { get; } = isKnown;
 
         public bool IsReadable { get; private init; } = true;

@@ -33,7 +33,7 @@ public sealed record SchemaSerdeOptions
     public IReadOnlyDictionary<string, string>? UseLatestWithMetadata { get; init; }
 
     /// <summary>
-    /// Whether a version that the options name must be able to read data of the type's own schema
+    /// Whether a schema selected by id or as the latest version must be able to read data of the type's own schema
     /// (<c>latest.compatibility.strict</c>, <c>id.compatibility.strict</c>). Off by default, as in Confluent's .NET
     /// serializers; in Java's it is on.
     /// </summary>
@@ -74,7 +74,7 @@ public sealed record SchemaSerdeOptions
     /// <summary>
     /// Whether the rules of schemas are run. If not, JSON and Protobuf are read without asking the registry.
     /// </summary>
-    /// <remarks>Without rules, a schema that encrypts cannot be written with.</remarks>
+    /// <remarks>If this is false, writing with a schema that has encryption rules fails.</remarks>
     public bool RunRules { get; init; } = true;
 
     /// <summary>

@@ -87,7 +87,9 @@ internal sealed class AvroWriterCompiler
         return CallEncoder(nameof(AvroEncoder.WriteBranch), Expression.Constant(nullBranch));
     }
 
-    /// <summary>Ranks the union branches for a .NET type. Branches that keep the value unchanged come first.</summary>
+    /// <summary>
+    /// Ranks a union branch for a .NET type. Lower ranks are tried first, and go to branches that keep the value unchanged.
+    /// </summary>
     private static int RankUnionBranch(AvroType branch, Type type) => branch.Kind switch
     {
         AvroKind.Record or AvroKind.Enum => RankBranchByName(branch, type),
@@ -339,7 +341,7 @@ internal sealed class AvroWriterCompiler
             _data, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
-        Expression.Call(typeof(CompiledAvroHelpers), method, null, arguments);
+        Expression.Call(typeof(CompiledAvroHelpers), method, typeArguments: null, arguments);
 
     private static MethodCallExpression BuildFailure(string problem) =>
         Expression.Call(

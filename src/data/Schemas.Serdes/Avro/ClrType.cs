@@ -25,7 +25,7 @@ internal sealed record ClrType(Type Type, bool IsNullable, ClrKind Kind, ClrType
     /// <summary>The digits of a decimal without <see cref="AvroDecimalAttribute"/>.</summary>
     public static (int Precision, int Scale) DefaultDigits => (29, 14);
 
-    /// <summary>The type of members and variables: a nullable value type is wrapped again.</summary>
+    /// <summary>The type as declared in code, including <see cref="Nullable{T}"/> for a nullable value type.</summary>
     public Type Declared => IsNullable && Type.IsValueType ? typeof(Nullable<>).MakeGenericType(Type) : Type;
 
     public override string ToString() => Item is null ? Type.Name : $"{Type.Name.Split('`')[0]} of {Item}";

@@ -29,7 +29,7 @@ internal static class ClrTypes
     public static ClrRecord GetRecord(Type type) => Records.GetOrAdd(type, ReadRecord);
 
     /// <summary>The schema in the type's <see cref="AvroSchemaAttribute"/>; null if it has none.</summary>
-    /// <exception cref="InvalidSchemaException">The attribute's text is no schema.</exception>
+    /// <exception cref="InvalidSchemaException">The attribute's text is not a valid schema.</exception>
     public static AvroSchema? FindDeclaredSchema(Type type)
     {
         if (type.GetCustomAttribute<AvroSchemaAttribute>() is not { } attribute)
@@ -44,9 +44,9 @@ internal static class ClrTypes
     /// Refuses a type that has its data only in fields, such as a tuple or a <c>BigInteger</c>. A type without any data
     /// passes.
     /// </summary>
-    /// <param name="written">How many of its members a format writes.</param>
-    /// <exception cref="NotSupportedException">All values would be written alike.</exception>
-    public static void CheckKeepsData(Type type, int written)
+    /// <param name="writtenMemberCount">The number of the type's members that the format serializes.</param>
+    /// <exception cref="NotSupportedException">Every value would be serialized as an empty record.</exception>
+    public static void CheckKeepsData(Type type, int writtenMemberCount)
     {
         var fieldFlags = BindingFlags.Instance | BindingFlags.Public;
         if (type.IsValueType)
@@ -54,7 +54,7 @@ internal static class ClrTypes
             fieldFlags |= BindingFlags.NonPublic;
         }
 
-        if (written == 0 && type.GetFields(fieldFlags).Length > 0)
+        if (writtenMemberCount == 0 && type.GetFields(fieldFlags).Length > 0)
         {
             throw new NotSupportedException(
                 $"{type} would be written as an empty record: it has no public property that can be set. Use a record with properties.");

@@ -174,13 +174,13 @@ internal static class CompiledAvroHelpers
 
     public static byte[] BytesOf(Guid guid) => guid.ToByteArray(bigEndian: true);
 
-    /// <param name="unit">The unit in ticks; less than one for nanoseconds.</param>
+    /// <param name="ticksPerUnit">The unit in ticks; less than one for nanoseconds.</param>
     /// <param name="epochTicks">The ticks that the value 0 stands for.</param>
     /// <param name="rangeDescription">The range of the .NET type, for the error message.</param>
     private static long ToTicksInRange(
-        long value, double unit, long epochTicks, long min, long max, string rangeDescription)
+        long value, double ticksPerUnit, long epochTicks, long min, long max, string rangeDescription)
     {
-        var ticksSinceEpoch = unit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)unit;
+        var ticksSinceEpoch = ticksPerUnit < 1 ? value / TimeSpan.NanosecondsPerTick : (Int128)value * (long)ticksPerUnit;
         var ticks = ticksSinceEpoch + epochTicks;
         if (ticks < min || ticks > max)
         {
@@ -191,25 +191,24 @@ internal static class CompiledAvroHelpers
         return (long)ticks;
     }
 
-    public static long UnitsOf(long ticks, double unit)
+    /// <summary>Converts ticks to the unit of an Avro time or timestamp type.</summary>
+    public static long UnitsOf(long ticks, double ticksPerUnit)
     {
-        var isNanoseconds = unit < 1;
+        var isNanoseconds = ticksPerUnit < 1;
         if (isNanoseconds)
         {
-            return checked((long)(ticks / (decimal)unit));
+            return checked((long)(ticks / (decimal)ticksPerUnit));
         }
 
-        return (long)Math.Floor((decimal)ticks / (long)unit);
+        return (long)Math.Floor((decimal)ticks / (long)ticksPerUnit);
     }
 
-    public static DateTime ToDateTime(long value, double unit) =>
-        new(ToTicksInRange(
-            value,
-            unit,
-            DateTime.UnixEpoch.Ticks,
-            0,
-            DateTime.MaxValue.Ticks,
-            "a time of the years 1 to 9999"), DateTimeKind.Utc);
+    public static DateTime ToDateTime(long value, double unit)
+    {
+        var ticks = ToTicksInRange(
+            value, unit, DateTime.UnixEpoch.Ticks, min: 0, DateTime.MaxValue.Ticks, "a time of the years 1 to 9999");
+        return new DateTime(ticks, DateTimeKind.Utc);
+    }
 
     public static DateTimeOffset ToDateTimeOffset(long value, double unit) => new(ToDateTime(value, unit));
 
@@ -231,12 +230,12 @@ internal static class CompiledAvroHelpers
         date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
 
     public static TimeOnly ToTimeOnly(long value, double unit) =>
-        new(ToTicksInRange(value, unit, 0, 0, TimeOnly.MaxValue.Ticks, "a time before 24:00"));
+        new(ToTicksInRange(value, unit, epochTicks: 0, min: 0, TimeOnly.MaxValue.Ticks, "a time before 24:00"));
 
     public static long UnitsOf(TimeOnly time, double unit) => UnitsOf(time.Ticks, unit);
 
     public static TimeSpan ToTimeSpan(long value, double unit) =>
-        new(ToTicksInRange(value, unit, 0, long.MinValue, long.MaxValue, "a duration"));
+        new(ToTicksInRange(value, unit, epochTicks: 0, long.MinValue, long.MaxValue, "a duration"));
 
     public static long UnitsOf(TimeSpan time, double unit)
     {
@@ -250,7 +249,7 @@ internal static class CompiledAvroHelpers
     }
 
     /// <param name="keepsZeros">
-    /// Whether the result has the schema's scale, if a decimal can hold that many digits.
+    /// Whether to keep trailing zeros up to the schema's scale, if a decimal can hold that many digits.
     /// </param>
     public static decimal ToDecimal(byte[] bytes, int scale, bool keepsZeros)
     {
@@ -262,6 +261,7 @@ internal static class CompiledAvroHelpers
         var unscaled = new BigInteger(bytes, isBigEndian: true);
         if (keepsZeros && scale <= MaxDecimalScale && BigInteger.Abs(unscaled) <= (BigInteger)decimal.MaxValue)
         {
+            // The second factor is 10^-scale.
             return (decimal)unscaled * new decimal(1, 0, 0, isNegative: false, (byte)scale);
         }
 
@@ -335,8 +335,8 @@ internal static class CompiledAvroHelpers
         return padded;
     }
 
-    public static void ThrowNull(string what) =>
-        throw new FormatException($"{what} is null, and its schema has no null there.");
+    public static void ThrowNull(string valueName) =>
+        throw new FormatException($"{valueName} is null, and its schema has no null there.");
 
     /// <summary>
     /// Prevents a stack overflow while compiling: types that refer to each other can form a long chain.

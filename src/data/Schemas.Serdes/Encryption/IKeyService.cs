@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 namespace Milena.Schemas.Serdes;
 
 /// <summary>
-/// Encrypts and decrypts data keys with a key that never leaves it, as a cloud's key management service or a vault
-/// does.
+/// A service that encrypts and decrypts data keys with a master key that it never reveals, such as a cloud key management
+/// service (KMS) or a vault.
 /// </summary>
 /// <remarks>
 /// It is called when a data key is created or fetched, not for each record, and from several threads. A

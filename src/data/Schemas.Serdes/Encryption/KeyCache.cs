@@ -52,7 +52,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
                 writeKeyCount++;
             }
 
-            // A rule writes with one key. Without this limit, each further run would create another.
+            // Each rule needs at most one key to write. More keys mean that the owner changes on every run, and this
+            // loop would create keys forever.
             if (writeKeyCount > names.Count)
             {
                 throw new FormatException(
@@ -64,8 +65,8 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     }
 
     /// <summary>
-    /// The absence of a key is never fresh: a writer may create the key at any moment, and its records must be readable
-    /// at once.
+    /// Whether a cached entry can be used without fetching it again. A cached "not found" never can: a writer may create
+    /// the key at any moment, and that writer's records must be readable immediately.
     /// </summary>
     private bool IsFresh(string subject, KeyName name) =>
         _entries.TryGetValue((subject, name), out var entry)
@@ -81,16 +82,16 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
     private async Task FetchAndCacheKeyAsync(string subject, KeyName name)
     {
-        var askedAt = options.Time.GetTimestamp();
+        var requestedAt = options.Time.GetTimestamp();
         try
         {
-            EvictExpiredKeys(askedAt);
+            EvictExpiredKeys(requestedAt);
             var key = await registry.FetchAsync(subject, name).ConfigureAwait(false);
-            _entries[(subject, name)] = new Entry(askedAt, key, Problem: null);
+            _entries[(subject, name)] = new Entry(requestedAt, key, Problem: null);
         }
         catch (FormatException e)
         {
-            _entries[(subject, name)] = new Entry(askedAt, null, e);
+            _entries[(subject, name)] = new Entry(requestedAt, Key: null, Problem: e);
         }
         finally
         {
@@ -98,7 +99,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
         }
     }
 
-    /// <summary>Limits the cache to recently used keys. Each person in the data may have a key of their own.</summary>
+    /// <summary>Removes expired keys. The cache could otherwise grow by one key for every data owner.</summary>
     private void EvictExpiredKeys(long now)
     {
         if (options.Time.GetElapsedTime(Volatile.Read(ref _sweptAt), now) >= GracePeriod)

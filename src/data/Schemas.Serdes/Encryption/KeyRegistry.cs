@@ -6,8 +6,8 @@ using Milena.Schemas.Rules;
 namespace Milena.Schemas.Serdes;
 
 /// <summary>
-/// Gets data keys from a registry's <c>/dek-registry</c>, creates them for writers, and has them decrypted. It caches
-/// nothing.
+/// Fetches data keys from a registry's <c>/dek-registry</c> API, and decrypts them through a key service. For writers,
+/// it also creates missing keys. It caches nothing.
 /// </summary>
 /// <remarks>A DEK is a data encryption key. A KEK is the key encryption key that protects it.</remarks>
 internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryOptions options)
@@ -17,7 +17,7 @@ internal sealed class KeyRegistry(RegistryConnection connection, SchemaRegistryO
     private const int FirstVersion = 1;
     private const int LatestVersion = -1;
 
-    /// <returns>Null if the registry has no such key to read with.</returns>
+    /// <returns>Null if a reader requests a key that the registry does not have.</returns>
     /// <exception cref="FormatException">
     /// The key cannot be used or created, and asking again at once will not change that.
     /// </exception>

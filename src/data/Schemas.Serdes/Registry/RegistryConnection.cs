@@ -53,7 +53,7 @@ internal sealed class RegistryConnection : IDisposable
         return SendAsync(path, json, RegistryBodies.Default.SchemaResponse, cancellation);
     }
 
-    /// <summary>The same for the key registry.</summary>
+    /// <summary>Sends a request to the key registry: a POST of the key, or a GET if the key is null.</summary>
     public Task<KeyBody> SendAsync(string path, KeyBody? key, CancellationToken cancellation)
     {
         var json = key is null ? null : JsonSerializer.SerializeToUtf8Bytes(key, RegistryBodies.Default.KeyBody);
@@ -71,7 +71,7 @@ internal sealed class RegistryConnection : IDisposable
         {
             foreach (var index in candidates.ToList())
             {
-                var (result, failure, isSlow) = await TrySendAsync(_servers[index], path, body, type, cancellation)
+                var (result, failure, timedOut) = await TrySendAsync(_servers[index], path, body, type, cancellation)
                     .ConfigureAwait(false);
                 if (result is not null)
                 {
@@ -80,7 +80,7 @@ internal sealed class RegistryConnection : IDisposable
                 }
 
                 failures[index] = failure!;
-                if (isSlow)
+                if (timedOut)
                 {
                     candidates.Remove(index);
                 }
@@ -88,14 +88,15 @@ internal sealed class RegistryConnection : IDisposable
 
             if (candidates.Count == 0 || round >= _options.Retries)
             {
-                var all = failures.Values.ToList();
-                // Streams knows no registry. A retriable error among the causes tells it to try again.
+                var allFailures = failures.Values.ToList();
+                // Milena.Streams does not know RegistryException. It retries if an inner exception is a retriable client
+                // error, so add one as the cause.
                 var cause = new ClientException(
                     ErrorCode.NetworkException,
                     "No server of the registry could respond.",
-                    new AggregateException(all));
+                    new AggregateException(allFailures));
                 throw new RegistryException(
-                    all[^1].ErrorCode, string.Join(" ", all.Select(exception => exception.Message)), cause);
+                    allFailures[^1].ErrorCode, string.Join(" ", allFailures.Select(exception => exception.Message)), cause);
             }
 
             await Task.Delay(backoff, _options.Time, cancellation).ConfigureAwait(false);
@@ -107,14 +108,14 @@ internal sealed class RegistryConnection : IDisposable
 
     /// <returns>The response, or a failure of this server after which another server may still respond.</returns>
     /// <exception cref="RegistryException">The registry refuses the request.</exception>
-    private async Task<(T? Result, RegistryException? Failure, bool IsSlow)> TrySendAsync<T>(
+    private async Task<(T? Result, RegistryException? Failure, bool TimedOut)> TrySendAsync<T>(
         Server server, string path, byte[]? body, JsonTypeInfo<T> type, CancellationToken cancellation)
         where T : class
     {
         var method = body is null ? HttpMethod.Get : HttpMethod.Post;
         var call = $"{method} {server.Url}{path}";
         using var timeout = new CancellationTokenSource(_options.RequestTimeout, _options.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
+        using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         try
         {
             using var request = new HttpRequestMessage(method, new Uri(server.Url + path));
@@ -122,25 +123,25 @@ internal sealed class RegistryConnection : IDisposable
             // With this header, registries respond to a registration with the schema's rules and GUID, not only with
             // its id.
             request.Headers.Add("Confluent-Accept-Unknown-Properties", "true");
-            // A subject of the same name in another context has ids that mean other schemas to this client's readers.
+            // Tell the registry not to search other contexts for the subject. An id from another context would resolve to
+            // a different schema for readers in this context.
             request.Headers.Add("Milena-Own-Context", "true");
-            request.Headers.Authorization = await CreateAuthorizationAsync(server, either.Token).ConfigureAwait(false);
+            request.Headers.Authorization = await CreateAuthorizationAsync(server, linkedCancellation.Token).ConfigureAwait(false);
             request.Content = body is null
                 ? null
                 : new ByteArrayContent(body) { Headers = { ContentType = MediaType } };
-            using var response = await _http.SendAsync(request, either.Token).ConfigureAwait(false);
-            var bytes = await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
+            using var response = await _http.SendAsync(request, linkedCancellation.Token).ConfigureAwait(false);
+            var bytes = await response.Content.ReadAsByteArrayAsync(linkedCancellation.Token).ConfigureAwait(false);
             if (response.IsSuccessStatusCode)
             {
                 if (TryDeserialize(bytes, type) is { } result)
                 {
-                    return (result, null, false);
+                    return (result, Failure: null, TimedOut: false);
                 }
 
-                return (null,
-                    new RegistryException(
-                        0, $"{call} got a response that no schema registry gives: {FormatBodyExcerpt(bytes)}"),
-                    false);
+                var invalidResponse = new RegistryException(
+                    0, $"{call} got a response that no schema registry gives: {FormatBodyExcerpt(bytes)}");
+                return (Result: null, invalidResponse, TimedOut: false);
             }
 
             var error = ParseError(call, response.StatusCode, bytes);
@@ -152,22 +153,20 @@ internal sealed class RegistryConnection : IDisposable
                 throw error;
             }
 
-            return (null, error, false);
+            return (Result: null, error, TimedOut: false);
         }
         catch (HttpRequestException e)
         {
-            return (null,
-                new RegistryException(0, $"The schema registry {server.Url} cannot be reached: {e.Message}", e), false);
+            var failure = new RegistryException(0, $"The schema registry {server.Url} cannot be reached: {e.Message}", e);
+            return (Result: null, failure, TimedOut: false);
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
-            return (
-                null,
-                new RegistryException(
-                    0,
-                    $"The schema registry {server.Url} has not responded within {_options.RequestTimeout.TotalSeconds:0.###} s.",
-                    e),
-                true);
+            var failure = new RegistryException(
+                0,
+                $"The schema registry {server.Url} has not responded within {_options.RequestTimeout.TotalSeconds:0.###} s.",
+                e);
+            return (Result: null, failure, TimedOut: true);
         }
     }
 

@@ -45,14 +45,14 @@ public sealed class SchemaRegistryOptions
     public TimeSpan LatestMaxAge { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// How long the client's lookups by id or version trust a cached schema, in place of <see cref="LatestMaxAge"/>;
-    /// null to notice no deletion. A lookup waits at most this long for the new response, and returns the cached schema
-    /// if the registry fails.
+    /// How long a schema that was looked up by id or version is used before it is fetched again. If set, it replaces
+    /// <see cref="LatestMaxAge"/>; if null, deletions go unnoticed. A lookup waits at most this long for the new response,
+    /// and returns the cached schema if the registry fails.
     /// </summary>
     public TimeSpan? RevalidateAfter { get; init; }
 
     /// <summary>
-    /// The services that hold the keys of rules that encrypt, such as a <see cref="LocalKeyService"/>.
+    /// The key management services that encryption rules use, such as a <see cref="LocalKeyService"/>.
     /// </summary>
     public IReadOnlyList<IKeyService> KeyServices { get; init; } = [];
 

@@ -13,11 +13,11 @@ internal sealed class SharedResults<TKey, TResult>(
 {
     private readonly ConcurrentDictionary<TKey, CacheEntry> _entries = new();
 
-    /// <param name="ask">
+    /// <param name="sendRequest">
     /// Sends the request. It does not get the caller's cancellation token, because other callers may wait for the same
     /// response.
     /// </param>
-    public ValueTask<TResult> GetAsync(TKey key, Func<TKey, Task<TResult>> ask, CancellationToken cancellation)
+    public ValueTask<TResult> GetAsync(TKey key, Func<TKey, Task<TResult>> sendRequest, CancellationToken cancellation)
     {
         if (!_entries.TryGetValue(key, out var entry) || IsOutdated(entry))
         {
@@ -29,7 +29,7 @@ internal sealed class SharedResults<TKey, TResult>(
             entry = _entries.GetOrAdd(
                 key,
                 static (key, state) => new CacheEntry(state.SendRequest, key, state.Time.GetTimestamp()),
-                (SendRequest: ask, Time: time));
+                (SendRequest: sendRequest, Time: time));
         }
 
         var result = entry.Result;
@@ -40,7 +40,7 @@ internal sealed class SharedResults<TKey, TResult>(
         {
             lock (entry.Gate)
             {
-                entry.Revalidation ??= RevalidateAsync(key, entry, ask, interval);
+                entry.Revalidation ??= RevalidateAsync(key, entry, sendRequest, interval);
                 return new ValueTask<TResult>(entry.Revalidation.WaitAsync(cancellation));
             }
         }
@@ -53,7 +53,7 @@ internal sealed class SharedResults<TKey, TResult>(
         return new ValueTask<TResult>(AwaitAndEvictOnFailureAsync(key, entry, cancellation));
     }
 
-    /// <returns>What callers get until the entry is replaced.</returns>
+    /// <returns>The new result if it arrives in time; otherwise the cached one. A still fresh entry never waits.</returns>
     private async Task<TResult> RevalidateAsync(
         TKey key, CacheEntry cached, Func<TKey, Task<TResult>> sendRequest, TimeSpan interval)
     {
@@ -66,7 +66,8 @@ internal sealed class SharedResults<TKey, TResult>(
     }
 
     /// <summary>
-    /// Only a new result or "not found" replaces the cached result. Other failures say nothing about it.
+    /// Replaces the entry when the response arrives. If the request fails with anything other than "not found", the
+    /// cached result is kept, because such a failure does not mean that the schema has changed.
     /// </summary>
     private async Task<CacheEntry> ReplaceEntryAsync(TKey key, CacheEntry cached, Task<TResult> response)
     {

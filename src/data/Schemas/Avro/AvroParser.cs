@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Parses the JSON of Avro schemas. The same parser must first parse the schemas that a schema refers to.
+/// Parses the JSON of Avro schemas. To resolve references, first parse the referenced schemas with the same instance.
 /// </summary>
 /// <remarks>
 /// Parses in two passes. The first collects the names, so that a type may be used before its definition, as the Java
@@ -33,8 +33,8 @@ internal sealed class AvroParser
     {
         _isStrict = isStrict;
         var json = JsonText.Read(text);
-        DeclareNamedTypes(json, null);
-        var type = ReadType(json, null);
+        DeclareNamedTypes(json, currentNamespace: null);
+        var type = ReadType(json, currentNamespace: null);
         CheckRedefinitionsAreEqual();
         if (isStrict)
         {
@@ -71,11 +71,11 @@ internal sealed class AvroParser
         }
     }
 
-    private void DeclareNamedTypes(JsonData json, string? space)
+    private void DeclareNamedTypes(JsonData json, string? currentNamespace)
     {
         foreach (var branch in json.Items)
         {
-            DeclareNamedTypes(branch, space);
+            DeclareNamedTypes(branch, currentNamespace);
         }
 
         var kind = json.TextOf("type") switch
@@ -87,10 +87,10 @@ internal sealed class AvroParser
         };
         if (kind != AvroKind.Null && json.TextOf("name") is { } name)
         {
-            var type = new AvroType(kind, AvroName.Of(name, json.TextOf("namespace") ?? space));
+            var type = new AvroType(kind, AvroName.Of(name, json.TextOf("namespace") ?? currentNamespace));
             _declared[json] = type;
             _types.TryAdd(type.Name!.Full, type);
-            space = type.Name.Space;
+            currentNamespace = type.Name.Space;
         }
 
         var fieldTypes = json["fields"]?.Items.Select(field => field["type"]) ?? [];
@@ -99,36 +99,36 @@ internal sealed class AvroParser
         {
             if (type != null)
             {
-                DeclareNamedTypes(type, space);
+                DeclareNamedTypes(type, currentNamespace);
             }
         }
     }
 
-    private AvroType ReadType(JsonData json, string? space) => json.Kind switch
+    private AvroType ReadType(JsonData json, string? currentNamespace) => json.Kind switch
     {
-        JsonKind.Text => ResolveTypeName(json.Text, space),
-        JsonKind.Array => ReadUnion(json, space),
-        JsonKind.Object => ReadObject(json, space),
+        JsonKind.Text => ResolveTypeName(json.Text, currentNamespace),
+        JsonKind.Array => ReadUnion(json, currentNamespace),
+        JsonKind.Object => ReadObject(json, currentNamespace),
         _ => throw CreateSchemaError($"{json.Text} is no type"),
     };
 
-    private AvroType ResolveTypeName(string name, string? space)
+    private AvroType ResolveTypeName(string name, string? currentNamespace)
     {
         if (Primitives.TryGetValue(name, out var kind))
         {
             return new AvroType(kind);
         }
 
-        return _types.GetValueOrDefault(AvroName.Of(name, space).Full) ?? _types.GetValueOrDefault(name)
+        return _types.GetValueOrDefault(AvroName.Of(name, currentNamespace).Full) ?? _types.GetValueOrDefault(name)
             ?? throw CreateSchemaError($"the type '{name}' is not defined");
     }
 
-    private AvroType ReadUnion(JsonData json, string? space)
+    private AvroType ReadUnion(JsonData json, string? currentNamespace)
     {
         var branches = new List<AvroType>();
         foreach (var (index, branch) in json.Items.Index())
         {
-            branches.Add(ReadAtPath(index.ToString(CultureInfo.InvariantCulture), () => ReadType(branch, space)));
+            branches.Add(ReadAtPath(index.ToString(CultureInfo.InvariantCulture), () => ReadType(branch, currentNamespace)));
         }
 
         if (branches.Any(branch => branch.Kind == AvroKind.Union))
@@ -145,7 +145,7 @@ internal sealed class AvroParser
         return new AvroType(AvroKind.Union) { Parts = branches };
     }
 
-    private AvroType ReadObject(JsonData json, string? space)
+    private AvroType ReadObject(JsonData json, string? currentNamespace)
     {
         var kind = json.TextOf("type") ?? throw CreateSchemaError("the object has no 'type' that is a string");
         switch (kind)
@@ -156,7 +156,7 @@ internal sealed class AvroParser
                 var part = json[member] ?? throw CreateSchemaError($"the {kind} has no '{member}'");
                 return new AvroType(kind == "array" ? AvroKind.Array : AvroKind.Map)
                 {
-                    Parts = [ReadAtPath(member, () => ReadType(part, space))],
+                    Parts = [ReadAtPath(member, () => ReadType(part, currentNamespace))],
                     Properties = ReadCustomProperties(json, AttributesOfTypes),
                 };
             case "record" or "error" or "enum" or "fixed":
@@ -168,7 +168,7 @@ internal sealed class AvroParser
                 }
 
                 // An object may also stand for a type that is defined elsewhere.
-                return ResolveTypeName(kind, space);
+                return ResolveTypeName(kind, currentNamespace);
         }
     }
 

@@ -42,7 +42,7 @@ internal sealed record AvroName(string Name, string? Space)
         return new AvroName(name, string.IsNullOrEmpty(space) ? null : space);
     }
 
-    /// <summary>The shortest text that means this name within a namespace.</summary>
+    /// <summary>The short name if it is unambiguous within the given namespace; otherwise the full name.</summary>
     public string GetShortestName(string? space)
     {
         if (Space == null || Space != space)

@@ -15,6 +15,7 @@ namespace Milena.Schemas;
 /// </param>
 internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = false)
 {
+    /// <summary>The base types that each logical type allows. A null size means any size.</summary>
     private static readonly Dictionary<string, (AvroKind Kind, int? Size)[]> LogicalTypes = new()
     {
         ["uuid"] = [(AvroKind.String, null), (AvroKind.Fixed, 16)],
@@ -39,7 +40,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     public static string Write(AvroType type, IEnumerable<string> known, bool isNormalized = false)
     {
         var writer = new AvroWriter([.. known], isNormalized);
-        writer.Write(type, null);
+        writer.Write(type, currentNamespace: null);
         return writer._text.ToString();
     }
 
@@ -50,11 +51,11 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
     public static string WriteComparableDefinition(AvroType type)
     {
         var writer = new AvroWriter([]) { _isForComparison = true };
-        writer.Write(type, null);
+        writer.Write(type, currentNamespace: null);
         return writer._text.ToString();
     }
 
-    private void Write(AvroType type, string? space)
+    private void Write(AvroType type, string? currentNamespace)
     {
         // Types that refer to each other can nest deeper here than in the parsed text, because each is written out at
         // its first use.
@@ -67,12 +68,12 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
 
         if (type.Name is { } name && !TryBeginDefinition(name))
         {
-            var reference = _isForComparison ? name.Full : name.GetShortestName(space);
+            var reference = _isForComparison ? name.Full : name.GetShortestName(currentNamespace);
             JsonText.WriteString(_text, reference);
         }
         else if (type.Kind == AvroKind.Union)
         {
-            WriteList(type.Parts, branch => Write(branch, space));
+            WriteList(type.Parts, branch => Write(branch, currentNamespace));
         }
         else if (type.Kind <= AvroKind.String && type.Properties.Count == 0)
         {
@@ -80,7 +81,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         }
         else
         {
-            WriteObject(type, space);
+            WriteObject(type, currentNamespace);
         }
 
         _depth--;
@@ -97,14 +98,14 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         return known.Add(name.Full);
     }
 
-    private void WriteObject(AvroType type, string? space)
+    private void WriteObject(AvroType type, string? currentNamespace)
     {
         _text.Append("{\"type\":");
         var kindName = type.IsError && !isNormalized ? "error" : type.KindName;
         JsonText.WriteString(_text, kindName);
         if (type.Name is { } name)
         {
-            WriteNameAndDoc(name, type.Doc, space);
+            WriteNameAndDoc(name, type.Doc, currentNamespace);
         }
 
         switch (type.Kind)
@@ -127,7 +128,7 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
                 break;
             case AvroKind.Array or AvroKind.Map:
                 _text.Append(type.Kind == AvroKind.Array ? ",\"items\":" : ",\"values\":");
-                Write(type.Parts[0], space);
+                Write(type.Parts[0], currentNamespace);
                 break;
         }
 
@@ -146,10 +147,10 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         _text.Append('}');
     }
 
-    private void WriteNameAndDoc(AvroName name, string? doc, string? space)
+    private void WriteNameAndDoc(AvroName name, string? doc, string? currentNamespace)
     {
         WriteMember("name", name.Name);
-        if (name.Space != space)
+        if (name.Space != currentNamespace)
         {
             WriteMember("namespace", name.Space ?? "");
         }
@@ -161,12 +162,12 @@ internal sealed class AvroWriter(HashSet<string> known, bool isNormalized = fals
         }
     }
 
-    private void WriteField(AvroField field, string? space)
+    private void WriteField(AvroField field, string? currentNamespace)
     {
         _text.Append("{\"name\":");
         JsonText.WriteString(_text, field.Name);
         _text.Append(",\"type\":");
-        Write(field.Type, space);
+        Write(field.Type, currentNamespace);
         if (!_isForComparison && field.Doc != null)
         {
             WriteMember("doc", field.Doc);

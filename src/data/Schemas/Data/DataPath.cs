@@ -4,11 +4,11 @@ using System.Text;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Tracks the current place in a value, as a path of names and indexes, and limits the nesting depth.
+/// Tracks the current location in a value, as a path of names and indexes, and limits the nesting depth.
 /// </summary>
 /// <remarks>
-/// Errors are thrown without their place. The codec adds it when it catches them, because the path is still intact
-/// then.
+/// Errors are thrown without a location. An exception skips the calls to <see cref="Leave"/>, so the path still points
+/// to the failing value when the codec catches the exception and calls <see cref="WithLocation"/>.
 /// </remarks>
 internal sealed class DataPath
 {

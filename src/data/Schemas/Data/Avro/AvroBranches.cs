@@ -7,7 +7,8 @@ namespace Milena.Schemas;
 /// <remarks>
 /// Avro's JSON encoding names the branch: <c>{"string": "a"}</c>. People often omit the name, which is unambiguous if
 /// only one branch can hold the value. JSON that is valid in Avro's encoding always keeps that meaning, so it is read
-/// as other programs read it.
+/// as other programs read it. The parameter <c>isPlain</c> selects the human-readable JSON that
+/// <see cref="AvroJsonReader"/> describes.
 /// </remarks>
 internal static class AvroBranches
 {
@@ -40,7 +41,7 @@ internal static class AvroBranches
         var matches = branches.Where(i => CanHold(union.Parts[i], json, isPlain)).ToList();
         if (matches.Count == 0 && isPlain)
         {
-            // 1.0 is an integer only where no other branch takes it.
+            // A number such as 1.0 counts as an integer only if no other branch accepts it.
             matches.AddRange(branches.Where(i => TryGetInteger(union.Parts[i], json, out _)));
         }
 
@@ -49,7 +50,7 @@ internal static class AvroBranches
             return only;
         }
 
-        // A number is a decimal only where no other branch takes it.
+        // If no branch accepts a number, retry as plain JSON, where a number can also match a decimal branch.
         if (matches.Count == 0 && !isPlain && json.ValueKind == JsonValueKind.Number)
         {
             return FindOnlyMatchingBranch(union, json, isPlain: true);

@@ -20,7 +20,7 @@ internal ref struct AvroEncoder(IBufferWriter<byte> destination)
     private int _bufferedBytes;
     private int _zeroLengthValues;
 
-    /// <summary>Appends what was written since the last call.</summary>
+    /// <summary>Commits the bytes written since the last flush to the destination.</summary>
     public void Flush()
     {
         _destination.Advance(_bufferedBytes);

@@ -25,6 +25,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false)
         }
     }
 
+    /// <summary>Encodes one JSON value as Avro binary data.</summary>
     private ref struct Value(IBufferWriter<byte> destination, DataPath path, bool isPlain)
     {
         /// <summary>

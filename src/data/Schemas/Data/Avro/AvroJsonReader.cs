@@ -7,7 +7,7 @@ namespace Milena.Schemas;
 /// Whether the JSON is meant for people: the value of a union has no wrapper, bytes are in Base64, and logical types
 /// are dates, times and numbers.
 /// </param>
-internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJsonReader
+internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJsonReader
 {
     protected bool IsPlain => isPlain;
 
@@ -17,7 +17,7 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
         try
         {
             var reader = new Value(data, json, path, isPlain);
-            reader.Read(reading);
+            reader.Read(rootPlan);
             if (reader.Remaining > 0)
             {
                 throw new FormatException($"{reader.Remaining} bytes follow the end of the data.");
@@ -29,6 +29,7 @@ internal class AvroJsonReader(AvroReadPlan reading, bool isPlain = false) : IJso
         }
     }
 
+    /// <summary>Decodes one Avro value and writes it as JSON.</summary>
     private ref struct Value(ReadOnlySpan<byte> data, Utf8JsonWriter json, DataPath path, bool isPlain)
     {
         private readonly long _outputLimit = JsonValues.GetOutputLimit(json);

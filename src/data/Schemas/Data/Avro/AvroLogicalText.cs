@@ -7,7 +7,7 @@ using System.Text.RegularExpressions;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Formats and parses the values of Avro's logical types in a form for people: dates, times and decimal numbers.
+/// Formats and parses the values of Avro's logical types in human-readable form: dates, times and decimal numbers.
 /// </summary>
 internal static partial class AvroLogicalText
 {
@@ -208,6 +208,7 @@ internal static partial class AvroLogicalText
         return scale is >= 0 and <= MaxScale ? scale : null;
     }
 
+    /// <summary>Matches the fractional seconds of a time. Group 1 holds the first nine digits.</summary>
     [GeneratedRegex(@"(?<=:[0-9]{2}:[0-9]{2})\.([0-9]{1,9})[0-9]*")]
     private static partial Regex Fraction();
 }

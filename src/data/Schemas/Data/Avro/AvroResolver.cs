@@ -2,11 +2,10 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds how data of one schema is read with another.</summary>
+/// <summary>Builds the <see cref="AvroReadPlan"/> for reading a writer's data with a reader's schema.</summary>
 /// <remarks>
-/// Everything that <see cref="AvroResolution"/> allows can be read, and that class also decides which branch of a union
-/// is used. If it finds a problem, such as a symbol that one enum lacks, data that does not touch the problem can still
-/// be read.
+/// The compatibility rules, and the choice of union branches, come from <see cref="AvroResolution"/>. An incompatibility,
+/// such as an enum symbol that the reader lacks, fails only the data that actually uses it.
 /// </remarks>
 internal sealed class AvroResolver
 {

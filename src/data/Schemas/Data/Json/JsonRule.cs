@@ -55,7 +55,7 @@ internal sealed class JsonRule
 
     public JsonRule[] FirstItems { get; set; } = [];
 
-    /// <summary>The rule for the items after the first items.</summary>
+    /// <summary>The rule for the items that follow <see cref="FirstItems"/>.</summary>
     public JsonRule? Items { get; set; }
 
     public JsonRule? Contains { get; set; }
@@ -176,8 +176,8 @@ internal sealed class JsonPattern
     public override string ToString() => _text;
 
     /// <summary>
-    /// Rewrites the constructs that match more in .NET: <c>\d</c> and <c>\w</c> match every script there, and <c>$</c>
-    /// also matches before a final line feed.
+    /// Rewrites the constructs that match more in .NET than in ECMAScript. In .NET, <c>\d</c> and <c>\w</c> also match
+    /// non-ASCII digits and letters, and <c>$</c> also matches before a final line feed.
     /// </summary>
     private static string TranslateToDotNetSyntax(string pattern)
     {
