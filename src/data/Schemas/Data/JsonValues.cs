@@ -162,6 +162,7 @@ internal static class JsonValues
             JsonValueKind.String when HasRawText(json, "\"NaN\""u8) => double.NaN,
             JsonValueKind.String when HasRawText(json, "\"Infinity\""u8) => double.PositiveInfinity,
             JsonValueKind.String when HasRawText(json, "\"-Infinity\""u8) => double.NegativeInfinity,
+            // Any finite value serves here to mark "not a named value".
             _ => double.MaxValue,
         };
         var isNamedValue = !double.IsFinite(number);
@@ -243,7 +244,7 @@ internal static class JsonValues
         ArrayPool<char>.Shared.Return(text);
     }
 
-    /// <summary>The output position that the JSON of a datum must not pass if the datum begins now.</summary>
+    /// <summary>Computes the limit for <see cref="CheckLimit"/>: the writer's current position plus the maximum size.</summary>
     public static long GetOutputLimit(Utf8JsonWriter json) => json.BytesCommitted + json.BytesPending + MaxBytes;
 
     public static void CheckLimit(Utf8JsonWriter json, long limit)

@@ -42,32 +42,32 @@ internal static class JsonText
         }
     }
 
-    public static void Write(StringBuilder to, JsonData value, bool sorted = false)
+    public static void Write(StringBuilder output, JsonData value, bool sorted = false)
     {
         switch (value.Kind)
         {
             case JsonKind.Text:
-                WriteString(to, value.Text);
+                WriteString(output, value.Text);
                 break;
             case JsonKind.Number:
-                to.Append(NormalizeNumber(value.Text));
+                output.Append(NormalizeNumber(value.Text));
                 break;
             case JsonKind.Array:
-                to.Append('[');
+                output.Append('[');
                 for (var i = 0; i < value.Items.Count; i++)
                 {
                     if (i > 0)
                     {
-                        to.Append(',');
+                        output.Append(',');
                     }
 
-                    Write(to, value.Items[i], sorted);
+                    Write(output, value.Items[i], sorted);
                 }
 
-                to.Append(']');
+                output.Append(']');
                 break;
             case JsonKind.Object:
-                to.Append('{');
+                output.Append('{');
                 var separator = "";
                 IEnumerable<KeyValuePair<string, JsonData>> members = value.Members;
                 if (sorted)
@@ -77,41 +77,41 @@ internal static class JsonText
 
                 foreach (var (name, member) in members)
                 {
-                    to.Append(separator);
-                    WriteString(to, name);
-                    to.Append(':');
-                    Write(to, member, sorted);
+                    output.Append(separator);
+                    WriteString(output, name);
+                    output.Append(':');
+                    Write(output, member, sorted);
                     separator = ",";
                 }
 
-                to.Append('}');
+                output.Append('}');
                 break;
             default:
-                to.Append(value.Text);
+                output.Append(value.Text);
                 break;
         }
     }
 
-    public static void WriteString(StringBuilder to, string text)
+    public static void WriteString(StringBuilder output, string text)
     {
-        to.Append('"');
+        output.Append('"');
         foreach (var c in text)
         {
             if (FindShortEscape(c) is { } escape)
             {
-                to.Append(escape);
+                output.Append(escape);
             }
             else if (c < ' ')
             {
-                to.Append(CultureInfo.InvariantCulture, $"\\u{(int)c:X4}");
+                output.Append(CultureInfo.InvariantCulture, $"\\u{(int)c:X4}");
             }
             else
             {
-                to.Append(c);
+                output.Append(c);
             }
         }
 
-        to.Append('"');
+        output.Append('"');
     }
 
     private static string? FindShortEscape(char c) => c switch

@@ -70,8 +70,9 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     private static bool IsConnectBytes(JsonSchemaNode node) => node.Json.TextOf("connect.type") == "bytes";
 
     /// <summary>
-    /// Pairs of which one readable pair is enough: a union accepts all that one of its parts does, and the data of an
-    /// intersection is valid under each of its parts. A combination of one part is both.
+    /// Returns pairs of subschemas such that any one compatible pair makes the whole schemas compatible. A reader's
+    /// union accepts whatever one of its parts accepts, and data of a writer's intersection is valid under each of its
+    /// parts. A combination with a single part counts as both a union and an intersection.
     /// </summary>
     private static IEnumerable<(JsonSchemaNode Reader, JsonSchemaNode Writer)> GetSufficientPairs(
         JsonSchemaNode reader, JsonSchemaNode writer)
@@ -276,8 +277,8 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
     }
 
     /// <summary>
-    /// anyOf accepts the most. oneOf and allOf may replace another keyword only where a single part makes the keyword
-    /// meaningless.
+    /// Whether the reader may use a different combining keyword than the writer. anyOf is the most permissive, so it is
+    /// always allowed. oneOf and allOf are allowed only if one side has a single part, where the keyword has no effect.
     /// </summary>
     private static bool CanReplaceKeyword(
         JsonSchemaKind reader, int readerParts, JsonSchemaKind writer, int writerParts)
@@ -551,6 +552,7 @@ internal sealed class JsonSchemaComparison(ReadingCheck check) : Comparison<Json
         }
         catch (NotSupportedException)
         {
+            // The pattern needs backtracking, so give it a much shorter timeout.
             return new Regex(pattern, RegexOptions.CultureInvariant, TimeSpan.FromMilliseconds(10));
         }
         catch (ArgumentException)

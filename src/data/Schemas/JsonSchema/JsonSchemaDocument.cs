@@ -268,7 +268,7 @@ internal sealed class JsonSchemaDocument
         }
     }
 
-    /// <summary>Whether a schema with <c>$ref</c> has no other keyword that counts.</summary>
+    /// <summary>Whether <c>$ref</c> is the schema's only keyword, or the draft ignores the other keywords.</summary>
     private bool IsOnlyReference(JsonData schema) => _hidesSiblings || schema.Members.Count == 1;
 
     private static string? GetDynamicReference(JsonData schema) =>

@@ -23,8 +23,8 @@ internal enum JsonSchemaKind
 }
 
 /// <summary>
-/// One constraint of a JSON Schema. A schema with several, such as a type and an enum, is their
-/// <see cref="JsonSchemaKind.AllOf"/>.
+/// One constraint of a JSON Schema. A schema with several constraints, such as a type and an enum, is represented as an
+/// <see cref="JsonSchemaKind.AllOf"/> node with one part per constraint.
 /// </summary>
 /// <param name="json">
 /// The schema that has the keywords of this constraint. It may have the keywords of other constraints too.

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Milena.Schemas;
 
 /// <summary>
-/// One problem of those that registries and <see cref="ParsedSchema.FindProblemsReading(ParsedSchema)"/> report.
+/// One parsed compatibility problem, as reported by a registry or <see cref="ParsedSchema.FindProblemsReading(ParsedSchema)"/>.
 /// </summary>
 /// <remarks>
 /// A problem is <c>{errorType:'…', description:'…', additionalInfo:'…'}</c>. Other messages are notes about what was
@@ -15,7 +15,7 @@ namespace Milena.Schemas;
 /// <param name="Path">
 /// The place in a schema: <c>/fields/1</c>, <c>#/properties/id</c>, <c>#/User/2</c>; null if the message names none.
 /// </param>
-/// <param name="IsInNew">Whether the message says that the path is one of the new schema.</param>
+/// <param name="IsInNew">Whether the path refers to the new schema rather than the old one.</param>
 internal sealed partial record Incompatibility(string Type, string Reason, string? Path, bool IsInNew)
 {
     public static IReadOnlyList<Incompatibility> Read(IEnumerable<string> messages)
@@ -57,6 +57,7 @@ internal sealed partial record Incompatibility(string Type, string Reason, strin
     [GeneratedRegex("""^\{errorType:['"](?<type>\w+)""")]
     private static partial Regex ErrorType();
 
+    /// <summary>Captures the quoted description as "text", and the optional additionalInfo as "info".</summary>
     [GeneratedRegex(
         """description:(?<quote>['"])(?<text>.*?)\k<quote>(?:, additionalInfo:(?<other>['"])(?<info>.*)\k<other>)?\}?$""")]
     private static partial Regex Problem();

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds places in the text of a JSON document.</summary>
+/// <summary>Maps a path in a JSON document to a line number.</summary>
 internal static class JsonLocator
 {
     /// <param name="steps">The path: names of members, and indexes of items.</param>

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Schemas;
 
-/// <summary>Finds places in the text of a .proto file.</summary>
+/// <summary>Maps a path in a .proto file to a line number.</summary>
 internal static class ProtoLocator
 {
     /// <param name="steps">Names of messages and oneofs, and numbers of fields.</param>
@@ -16,6 +16,7 @@ internal static class ProtoLocator
         foreach (var step in steps)
         {
             var isFieldNumber = step.All(char.IsAsciiDigit);
+            // Match a field number such as "= 3;" or "= 3 [", or a declaration such as "message Name".
             var pattern = isFieldNumber ? $@"=\s*{step}\s*[;\[]" : $@"\b(message|oneof|enum)\s+{Regex.Escape(step)}\b";
             if (FindMatchingLine(lines, pattern, from, to, isFieldNumber) is not { } line)
             {

@@ -1,6 +1,6 @@
 namespace Milena.Schemas;
 
-/// <summary>Finds the places that registries name in the text of a schema.</summary>
+/// <summary>Maps a path from a registry's error message to a line in the schema's text.</summary>
 internal static class SchemaLocator
 {
     /// <param name="path">See <see cref="Incompatibility.Path"/>.</param>

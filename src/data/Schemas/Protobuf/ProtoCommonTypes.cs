@@ -34,5 +34,5 @@ internal static class ProtoCommonTypes
         isStrict: false));
 
     /// <param name="name">The full name, including the package.</param>
-    public static ProtoType? Find(string name) => Types.Value.Find(name, null);
+    public static ProtoType? Find(string name) => Types.Value.Find(name, scope: null);
 }

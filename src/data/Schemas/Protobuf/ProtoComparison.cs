@@ -164,7 +164,7 @@ internal sealed class ProtoComparison(
         return fields;
     }
 
-    /// <summary>The writer's oneofs of which the reader has the name or at least one field.</summary>
+    /// <summary>The writer's oneofs that still exist in the reader, matched by name or by any field number.</summary>
     private static HashSet<ProtoOneOf> FindKeptOneOfs(ProtoMessage reader, ProtoMessage writer)
     {
         var names = reader.OneOfs.Select(oneOf => oneOf.Name).ToHashSet();

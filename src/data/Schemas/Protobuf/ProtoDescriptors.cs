@@ -33,7 +33,7 @@ internal static class ProtoDescriptors
     /// <summary>One of the files that come with Protobuf; null for any other name.</summary>
     public static ProtoFile? FindWellKnownFile(string name) => WellKnownFiles.GetValueOrDefault(name)?.Value;
 
-    /// <summary>The types of all those files.</summary>
+    /// <summary>The types of all well-known files that come with Protobuf.</summary>
     public static ProtoTypes WellKnownTypes => AllTypes.Value;
 
     /// <param name="text">A <see cref="FileDescriptorProto"/> in base64.</param>
@@ -77,7 +77,7 @@ internal static class ProtoDescriptors
         };
         file.Imports.AddRange(ReadImports(descriptor));
         file.Content.Options.AddRange(ReadOptions(descriptor.Options));
-        file.Content.Messages.AddRange(descriptor.MessageType.Select(message => ReadMessage(message, file, 1)));
+        file.Content.Messages.AddRange(descriptor.MessageType.Select(message => ReadMessage(message, file, depth: 1)));
         file.Content.Enums.AddRange(descriptor.EnumType.Select(ReadEnum));
         file.Content.Extends.AddRange(ReadExtends(descriptor.Extension, file));
         file.Services.AddRange(descriptor.Service.Select(ReadService));

@@ -1,7 +1,8 @@
 namespace Milena.Schemas;
 
 /// <summary>
-/// A message or enum with its full name. Both are null for a type of which only the package is known.
+/// A message or enum with its full name. <c>File</c>, <c>Message</c> and <c>Enum</c> are null for a type from an opaque
+/// package: a built-in package whose definitions are not loaded.
 /// </summary>
 internal sealed record ProtoType(string FullName, ProtoFile? File, ProtoMessage? Message = null, ProtoEnum? Enum = null)
 {
@@ -55,8 +56,8 @@ internal sealed class ProtoTypes
     {
         var allFiles = references.Values.Append(_file);
         var imports = allFiles.SelectMany(file => file.Imports).Select(import => import.File).Distinct().ToList();
-        // A reference may be named after its message instead of its file. It can stand for any import, and the checks
-        // find missing types.
+        // A reference may be named after its message instead of its file, so it could satisfy any import. In that case,
+        // allow unmatched imports: ProtoChecks still reports any type that is really missing.
         var hasReferenceByOtherName = references.Keys.Except(imports).Any();
         foreach (var import in imports.Where(name => !references.ContainsKey(name)))
         {

@@ -37,7 +37,7 @@ internal sealed class JsonValidation(long length)
     {
         try
         {
-            return CheckRule(rule, value, null);
+            return CheckRule(rule, value, evaluated: null);
         }
         catch (FormatException exception)
         {
@@ -211,7 +211,7 @@ internal sealed class JsonValidation(long length)
             if (itemRule != null)
             {
                 evaluated?.Items.Add(index);
-                if (!CheckRule(itemRule, item, null))
+                if (!CheckRule(itemRule, item, evaluated: null))
                 {
                     return false;
                 }
@@ -222,7 +222,7 @@ internal sealed class JsonValidation(long length)
                 return ReportProblem($"{JsonValues.Describe(item)} stands more than once (uniqueItems)");
             }
 
-            if (rule.Contains != null && CheckSilently(rule.Contains, item, null))
+            if (rule.Contains != null && CheckSilently(rule.Contains, item, evaluated: null))
             {
                 containsMatches++;
                 evaluated?.Items.Add(index);
@@ -278,7 +278,7 @@ internal sealed class JsonValidation(long length)
     private bool CheckProperty(JsonRule rule, string name, JsonElement value, JsonEvaluated? evaluated)
     {
         var isEvaluated = rule.Properties.TryGetValue(name, out var property);
-        if (isEvaluated && !CheckRule(property!, value, null))
+        if (isEvaluated && !CheckRule(property!, value, evaluated: null))
         {
             return false;
         }
@@ -288,7 +288,7 @@ internal sealed class JsonValidation(long length)
             if (IsPatternMatch(pattern, name))
             {
                 isEvaluated = true;
-                if (!CheckRule(patternRule, value, null))
+                if (!CheckRule(patternRule, value, evaluated: null))
                 {
                     return false;
                 }
@@ -303,7 +303,7 @@ internal sealed class JsonValidation(long length)
                 return ReportProblem($"the schema has no such property (additionalProperties)");
             }
 
-            if (!CheckRule(additional, value, null))
+            if (!CheckRule(additional, value, evaluated: null))
             {
                 return false;
             }
@@ -320,7 +320,7 @@ internal sealed class JsonValidation(long length)
     private bool CheckPropertyName(JsonRule rule, string name)
     {
         using var json = JsonDocument.Parse(JsonSerializer.SerializeToUtf8Bytes(name));
-        return CheckRule(rule, json.RootElement, null);
+        return CheckRule(rule, json.RootElement, evaluated: null);
     }
 
     private bool CheckRequiredAndDependencies(JsonRule rule, JsonElement value, JsonEvaluated? evaluated)
@@ -341,9 +341,9 @@ internal sealed class JsonValidation(long length)
             }
         }
 
-        foreach (var (name, others) in rule.DependentRequired)
+        foreach (var (name, requiredNames) in rule.DependentRequired)
         {
-            if (names.Contains(name) && others.FirstOrDefault(other => !names.Contains(other)) is { } missing)
+            if (names.Contains(name) && requiredNames.FirstOrDefault(other => !names.Contains(other)) is { } missing)
             {
                 return ReportProblem($"the property '{missing}' is missing, which '{name}' needs (dependentRequired)");
             }
@@ -387,7 +387,7 @@ internal sealed class JsonValidation(long length)
             }
         }
 
-        if (rule.Not != null && CheckSilently(rule.Not, value, null))
+        if (rule.Not != null && CheckSilently(rule.Not, value, evaluated: null))
         {
             return ReportProblem($"{JsonValues.Describe(value)} is what is not allowed (not)");
         }
@@ -411,7 +411,7 @@ internal sealed class JsonValidation(long length)
             {
                 _path.Enter(index);
                 var wasUnevaluated = evaluated.Items.Add(index);
-                if (wasUnevaluated && !CheckRule(rule.UnevaluatedItems, item, null))
+                if (wasUnevaluated && !CheckRule(rule.UnevaluatedItems, item, evaluated: null))
                 {
                     return false;
                 }
@@ -428,7 +428,7 @@ internal sealed class JsonValidation(long length)
                 var name = JsonValues.GetMemberName(member);
                 _path.Enter(name);
                 var wasUnevaluated = evaluated.Properties.Add(name);
-                if (wasUnevaluated && !CheckRule(rule.UnevaluatedProperties, member.Value, null))
+                if (wasUnevaluated && !CheckRule(rule.UnevaluatedProperties, member.Value, evaluated: null))
                 {
                     return false;
                 }
@@ -501,7 +501,7 @@ internal sealed class JsonValidation(long length)
         }
     }
 
-    /// <summary>Charges steps in proportion to the value's length, which is what comparing it costs.</summary>
+    /// <summary>Creates the key for comparing a value, and charges steps in proportion to the value's length.</summary>
     private string CreateEqualityKey(JsonElement value)
     {
         ChargeSteps(JsonMarshal.GetRawUtf8Value(value).Length / CharactersPerStep);
@@ -519,7 +519,8 @@ internal sealed class JsonValidation(long length)
         var (isMatch, microseconds) = TimeMatch(pattern, text);
         if (microseconds > SlowMatchMicroseconds)
         {
-            // The thread may have been paused, which must not reject a valid document. A slow pattern is slow again.
+            // A paused thread can make a match look slow, which must not reject a valid document. Time it again and take
+            // the shorter run: a pattern that really is slow is slow both times.
             microseconds = Math.Min(microseconds, TimeMatch(pattern, text).Microseconds);
         }
 

@@ -24,8 +24,8 @@ internal static class RecordJson
     }
 
     /// <summary>
-    /// As <see cref="Trim"/>. Also, an escaped half of a surrogate pair, which remains if a program cut a string inside
-    /// an emoji, becomes U+FFFD, because neither UTF-8 nor a database can hold it.
+    /// Applies <see cref="Trim"/>, and replaces each escaped unpaired surrogate with U+FFFD, because neither UTF-8 nor a
+    /// database can store one. Unpaired surrogates occur when a program truncates a string in the middle of an emoji.
     /// </summary>
     /// <returns>A part of <paramref name="json"/>, unless characters had to be replaced.</returns>
     public static ReadOnlySpan<byte> Repair(ReadOnlySpan<byte> json)
@@ -53,7 +53,7 @@ internal static class RecordJson
                 "\\uFFFD"u8.CopyTo(repaired.AsSpan(position));
             }
 
-            // The character after a backslash may be a backslash too.
+            // Skip the backslash and the escaped character, which may itself be a backslash.
             position += 2;
         }
 

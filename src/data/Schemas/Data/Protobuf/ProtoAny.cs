@@ -25,9 +25,9 @@ internal static class ProtoAny
 
             if (wire != ProtoWire.Length)
             {
-                decoder.TrySkip(number, wire, 0);
+                decoder.TrySkip(number, wire, depth: 0);
             }
-            else if (!decoder.TryReadContent(number, wire, 0, out var content))
+            else if (!decoder.TryReadContent(number, wire, depth: 0, out var content))
             {
                 throw new FormatException("The message of any type is damaged.");
             }

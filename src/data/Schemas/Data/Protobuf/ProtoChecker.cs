@@ -110,6 +110,7 @@ internal static class ProtoChecker
     }
 }
 
+/// <summary>The result of checking data with <see cref="ProtoChecker"/>.</summary>
 internal enum ProtoCompatibility
 {
     Complete,

@@ -20,7 +20,7 @@ internal sealed class ProtoEncoder : IDisposable
 
     public void WriteVarint(ulong value) => _length += EncodeVarint(value, ReserveBytes(MaxVarintBytes));
 
-    /// <summary>A scalar in its encoding.</summary>
+    /// <summary>Writes a scalar as a varint, or as 32 or 64 fixed bits, according to the wire type.</summary>
     public void WriteBits(ProtoWire wire, ulong bits)
     {
         if (wire == ProtoWire.Varint)
@@ -55,7 +55,7 @@ internal sealed class ProtoEncoder : IDisposable
     /// <returns>The position to pass to <see cref="EndDelimited"/>.</returns>
     public int BeginDelimited()
     {
-        // Most lengths take one byte.
+        // Leave one byte for the length prefix, which is usually enough. EndDelimited makes more room if needed.
         ReserveBytes(1);
         _length++;
         return _length;
@@ -77,8 +77,8 @@ internal sealed class ProtoEncoder : IDisposable
             _buffer.AsSpan(start, length).CopyTo(_buffer.AsSpan(start + prefixBytes - 1));
         }
 
-        // Written in place: going back to append the length could grow the buffer, which keeps only the bytes before
-        // that position.
+        // Write the prefix in place. Rewinding and calling WriteVarint could reallocate the buffer, and a reallocation
+        // copies only the bytes before the current position, so the content would be lost.
         EncodeVarint((ulong)length, _buffer.AsSpan(start - 1, prefixBytes));
         _length += prefixBytes - 1;
     }

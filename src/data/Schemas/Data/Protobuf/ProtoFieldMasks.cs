@@ -40,7 +40,7 @@ internal static class ProtoFieldMasks
     }
 
     /// <exception cref="FormatException">A path has underscores.</exception>
-    public static void Write(ProtoEncoder to, string text)
+    public static void Write(ProtoEncoder encoder, string text)
     {
         if (text.Length == 0)
         {
@@ -55,8 +55,8 @@ internal static class ProtoFieldMasks
                     $"The path '{name}' has an underscore; in JSON the next letter is a capital instead.");
             }
 
-            to.WriteTag(PathsField, ProtoWire.Length);
-            to.WriteContent(Encoding.UTF8.GetBytes(ToSnakeCase(name)));
+            encoder.WriteTag(PathsField, ProtoWire.Length);
+            encoder.WriteContent(Encoding.UTF8.GetBytes(ToSnakeCase(name)));
         }
     }
 

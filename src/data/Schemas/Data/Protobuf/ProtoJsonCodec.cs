@@ -18,7 +18,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
         using var encoder = new ProtoEncoder();
         try
         {
-            new Value(_shapes, encoder, path).Write(_shape, json, 0);
+            new Value(_shapes, encoder, path).Write(_shape, json, depth: 0);
         }
         catch (FormatException exception)
         {
@@ -28,6 +28,7 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
         destination.Write(encoder.Written);
     }
 
+    /// <summary>Encodes one JSON value as a Protobuf message.</summary>
     private sealed class Value(ProtoShapes shapes, ProtoEncoder encoder, DataPath path)
     {
         private const int MaxFieldsInError = 20;

@@ -16,8 +16,9 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         try
         {
             var result = ProtoChecker.Check(shape, data);
-            new Value(shapes, json, path, showsDefaults).Read(shape, data, 0);
-            // Reading reports damage with its path, but skips values that a later occurrence replaces.
+            new Value(shapes, json, path, showsDefaults).Read(shape, data, depth: 0);
+            // The read above throws for damaged data, with a precise path. But it skips values that a later occurrence
+            // of the field overrides, so only the checker finds damage in those.
             if (result == ProtoCompatibility.Damaged)
             {
                 throw new FormatException("A value that a later one replaces is damaged.");
@@ -29,6 +30,7 @@ internal class ProtoJsonReader(ProtoShapes shapes, ProtoShape shape, bool showsD
         }
     }
 
+    /// <summary>Decodes one Protobuf message and writes it as JSON.</summary>
     private readonly ref struct Value(ProtoShapes shapes, Utf8JsonWriter json, DataPath path, bool showsDefaults)
     {
         private readonly long _outputLimit = JsonValues.GetOutputLimit(json);

@@ -81,8 +81,8 @@ internal readonly struct ProtoOccurrences : IDisposable
     public void Dispose() => ArrayPool<long>.Shared.Return(_occurrences);
 
     /// <summary>
-    /// Setting a member of a oneof clears the other members. A member that is set again later does not get its earlier
-    /// content back.
+    /// Removes the occurrences that a later member of the same oneof clears. Only the final run of occurrences of one
+    /// member survives: in the sequence A, B, A, both the first A and the B are removed.
     /// </summary>
     /// <returns>The number of occurrences that remain, at the start of the array.</returns>
     private static int RemoveClearedOneOfMembers(ProtoShape shape, long[] occurrences, int count)

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>Converts numbers, booleans and enums between JSON and their up to 64 bits on the wire.</summary>
+/// <summary>Converts numbers, booleans and enums between JSON and their raw wire value, held in a ulong.</summary>
 internal static class ProtoScalars
 {
     private const NumberStyles DecimalStyle = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint

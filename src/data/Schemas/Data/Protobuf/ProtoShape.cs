@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>How a type of Protobuf is encoded.</summary>
+/// <summary>The type of a Protobuf field. Code relies on the order: scalars, then strings and bytes, then messages.</summary>
 internal enum ProtoKind
 {
     Double,
@@ -137,7 +137,7 @@ internal sealed class ProtoEnumShape(string name, ProtoEnum type)
 
     public string Name { get; } = name;
 
-    /// <summary>The enum whose only constant is JSON's null.</summary>
+    /// <summary>Whether this is <c>google.protobuf.NullValue</c>, whose only constant maps to JSON null.</summary>
     public bool IsNull { get; } = name == "google.protobuf.NullValue";
 
     public int First { get; } = type.Constants.Count > 0 ? type.Constants[0].Number : 0;

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Schemas;
 
-/// <summary>The shapes of the messages that a schema can refer to. Thread-safe.</summary>
+/// <summary>Builds and caches a <see cref="ProtoShape"/> for each message that a schema can use. Thread-safe.</summary>
 internal sealed class ProtoShapes(ProtoTypes types)
 {
     private const int NoOneOf = -1;
@@ -36,7 +36,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
 
     /// <param name="name">The full name, including the package.</param>
     public ProtoShape? Find(string name) =>
-        FindType(name, null) is { Message: not null } type ? GetOrCreateShape(type) : null;
+        FindType(name, scope: null) is { Message: not null } type ? GetOrCreateShape(type) : null;
 
     private ProtoShape GetOrCreateShape(ProtoType type) =>
         _shapes.GetOrAdd(type.Message!, (_, type) => CreateShape(type), type);
@@ -108,7 +108,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
             return CreateMapFieldShape(owner, field, keyType);
         }
 
-        var (kind, message, constants) = ResolveFieldType(owner, field);
+        var (kind, message, enumShape) = ResolveFieldType(owner, field);
         var isRepeated = field.Label == "repeated";
         var presence = FindFeature(owner.File, field, "field_presence");
         var declaresPresence = oneOf >= 0 || field.Label != null;
@@ -123,7 +123,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
         var shape = new ProtoFieldShape(field.Name, GetJsonName(field), field.Number, kind)
         {
             Message = message,
-            Enum = constants,
+            Enum = enumShape,
             IsRepeated = isRepeated,
             IsPacked = isRepeated && kind <= ProtoKind.Enum && IsPacked(owner.File, field),
             IsRequired = field.Label == "required" || presence == "LEGACY_REQUIRED",
@@ -174,7 +174,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
         var value = CreateFieldShape(owner, new ProtoField("optional", valueType, "value", 2, []), NoOneOf);
         var key = CreateFieldShape(owner, new ProtoField("optional", keyType, "key", 1, []), NoOneOf);
         // A missing message value counts as an empty message, which may lack required fields. Mark the value as
-        // required, so that the checker leaves such an entry to the reader.
+        // required, so that ProtoChecker reports such an entry as incomplete and a full read decides whether it is valid.
         return [key, value with { IsRequired = value.IsMessage }];
     }
 
