@@ -82,7 +82,7 @@ public sealed record SchemaFrame(int? Id, Guid? Guid, IReadOnlyList<int> Message
         return true;
     }
 
-    /// <summary>Writes the frame's bytes, which stand before the data or in a header.</summary>
+    /// <summary>Writes the frame, either as a prefix of the data or as a header's value.</summary>
     public void Write(IBufferWriter<byte> to)
     {
         var span = to.GetSpan(GuidFrameBytes);

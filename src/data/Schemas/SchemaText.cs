@@ -7,19 +7,19 @@ namespace Milena.Schemas;
 /// </summary>
 public static class SchemaText
 {
-    /// <summary>Four times what a Kafka record holds by default, so that no stored schema is longer.</summary>
+    /// <summary>The maximum length in characters. At four times Kafka's default record size, it fits any stored schema.</summary>
     public const int MaxLength = 4 * 1024 * 1024;
 
     /// <summary>
-    /// Levels of JSON, types within types, or references of references. Code that follows them recurses, and must not
-    /// exhaust a thread's stack.
+    /// The maximum nesting of JSON, of types, and of references. The code that processes them is recursive, and must not
+    /// overflow the stack.
     /// </summary>
     public const int MaxDepth = 500;
 
     /// <summary>
     /// Reads a file that an editor saved as UTF-8, UTF-16 or UTF-32, with a byte-order mark or without.
     /// </summary>
-    /// <exception cref="InvalidSchemaException">The bytes are no text.</exception>
+    /// <exception cref="InvalidSchemaException">The bytes are not valid in the detected encoding.</exception>
     public static string Decode(ReadOnlySpan<byte> file)
     {
         var text = TextFile.DecodeUnicode(file, null, out var invalidLine);

@@ -4,8 +4,8 @@ namespace Milena.Schemas;
 /// A schema registry for tests, without a server. Serializers take it in place of a registry's client. Thread-safe.
 /// </summary>
 /// <remarks>
-/// It has the default rule of real registries: a new version must be able to read the data of the one before
-/// (BACKWARD). It has no contexts, no rules for data and no other compatibility levels.
+/// It enforces the default compatibility level of real registries, BACKWARD: a new version must be able to read the
+/// previous version's data. It does not support contexts, data rules or other compatibility levels.
 /// </remarks>
 public sealed class InMemorySchemaRegistry : ISchemaRegistry
 {

@@ -121,13 +121,13 @@ public sealed class SchemaRules
         _tagPatterns.Value.Where(pattern => pattern.Path.IsMatch(fullName)).SelectMany(pattern => pattern.Tags);
 
     /// <summary>
-    /// Finds out whether another version would write in clear what these rules encrypt in their own schema.
+    /// Checks whether another schema version would write as plaintext any data that these rules encrypt.
     /// </summary>
     /// <remarks>
     /// Searches the schemas' texts, which works for all three formats. It detects a schema without the tag, such as one
     /// derived from a type, but not a tag that only some fields have lost.
     /// </remarks>
-    /// <returns>What the other version lacks, such as "has no rule that encrypts"; null for nothing.</returns>
+    /// <returns>What the other version lacks, such as "has no rule that encrypts"; null if encryption is kept.</returns>
     public string? FindLostEncryption(ParsedSchema own, SchemaRules? otherRules, ParsedSchema other)
     {
         if (!Encrypts)
@@ -171,7 +171,9 @@ public sealed class SchemaRules
     internal static SchemaRules? OfMetadata(JsonElement? metadata) =>
         metadata is { ValueKind: JsonValueKind.Object } json ? new(default, json) : null;
 
-    /// <summary>Whether the schema's text has the tag, or the metadata tags a path whose names the text has.</summary>
+    /// <summary>
+    /// Whether the tag occurs in the schema's text, or the metadata puts the tag on a path whose names all occur there.
+    /// </summary>
     private bool HasTag(ParsedSchema schema, string tag)
     {
         if (schema.Mentions($"\"{tag}\""))

@@ -48,8 +48,8 @@ internal sealed record DataType(DataKind Kind)
     public IReadOnlyDictionary<string, string> Parameters { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>
-    /// Reads the default of a field; null if the field has none. Reading fails for a default that was registered
-    /// unchecked.
+    /// A function that decodes the field's default; null if the field has none. It throws if the registry accepted an
+    /// invalid default.
     /// </summary>
     public Func<object?>? Default { get; init; }
 
@@ -66,7 +66,7 @@ internal sealed record DataType(DataKind Kind)
     /// <summary>The type of a list's items, or of a map's values.</summary>
     public DataType? Item { get; init; }
 
-    /// <param name="stated">JDBC sources state 0 for a number without limits.</param>
+    /// <param name="stated">The precision in the schema. JDBC sources write 0 for unlimited precision.</param>
     public static int GetPrecisionOrDefault(int? stated) => stated is > 0 ? stated.Value : DefaultPrecision;
 
     public DataType Optional() => IsOptional ? this : this with { IsOptional = true };

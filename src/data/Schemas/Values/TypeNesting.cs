@@ -11,7 +11,7 @@ internal sealed class TypeNesting<TPart, TType>(TypeRules rules)
     private readonly HashSet<TPart> _enclosingParts = [];
 
     /// <exception cref="FormatException">The part contains itself, or is nested too deeply.</exception>
-    public TType GetOrCreateType(TPart part, string name, Func<TType> make)
+    public TType GetOrCreateType(TPart part, string name, Func<TType> createType)
     {
         if (_types.TryGetValue(part, out var cached))
         {
@@ -29,7 +29,7 @@ internal sealed class TypeNesting<TPart, TType>(TypeRules rules)
         }
 
         _enclosingParts.Add(part);
-        var type = make();
+        var type = createType();
         _enclosingParts.Remove(part);
         _types[part] = type;
         return type;

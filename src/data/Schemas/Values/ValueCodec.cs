@@ -60,6 +60,6 @@ internal abstract class ValueCodec(DataType type)
             destination.Write(encoder.Written);
         }
 
-        public override object? Read(ReadOnlySpan<byte> data) => _reader.Read(message, Type, data, 0);
+        public override object? Read(ReadOnlySpan<byte> data) => _reader.Read(message, Type, data, depth: 0);
     }
 }

@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Milena.Schemas;
 
 /// <summary>
-/// Defines how a user of the codecs represents the values that have no single .NET type: structs, decimals, dates and
-/// times.
+/// Defines how a component that uses the codecs (Connect or SQL) represents the values that have no single .NET type:
+/// structs, decimals, dates and times.
 /// </summary>
 /// <remarks>
 /// All other values are the same for every user: bool, int, long, float, double, string, byte[], a list, and a
@@ -37,7 +37,7 @@ internal abstract class ValueForm(TypeRules rules)
     /// <returns>False if the struct does not set the field, so that the schema's default applies.</returns>
     public abstract bool TryGetField(DataType type, object value, int position, out object? field);
 
-    /// <summary>Takes the chosen value out of a choice.</summary>
+    /// <summary>Gets the alternative that is set in a union or oneof (<see cref="DataKind.Choice"/>).</summary>
     /// <param name="name">The name of the alternative; null if the choice has no value.</param>
     /// <returns>False if the value is not a choice.</returns>
     public abstract bool TryGetChoice(DataType type, object value, out string? name, out object? chosen);

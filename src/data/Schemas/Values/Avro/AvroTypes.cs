@@ -8,7 +8,7 @@ internal sealed class AvroTypes(ValueForm form)
     private readonly TypeRules _rules = form.Rules;
     private readonly TypeNesting<AvroType, DataType> _nesting = new(form.Rules);
 
-    /// <exception cref="FormatException">The form has no such type.</exception>
+    /// <exception cref="FormatException">Connect or SQL has no equivalent of the type.</exception>
     public DataType MapType(AvroType type) => type.Parts switch
     {
         [{ Kind: AvroKind.Null }, var valueType] => MapType(valueType).Optional(),

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads Avro's binary encoding as values.</summary>
+/// <summary>Decodes Avro binary data into .NET values, represented as the <see cref="ValueForm"/> defines.</summary>
 internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
 {
     private AvroDecoder _from = new(data);
@@ -33,24 +33,24 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
 
     /// <summary>Reads a value of a primitive type, or an enum as its symbol. Ignores logical types.</summary>
     /// <exception cref="FormatException">The data is damaged.</exception>
-    public static object? ReadScalar(AvroType schema, ref AvroDecoder from)
+    public static object? ReadScalar(AvroType schema, ref AvroDecoder decoder)
     {
         if (schema.Kind == AvroKind.Null)
         {
-            from.ReadNull();
+            decoder.ReadNull();
             return null;
         }
 
         return schema.Kind switch
         {
-            AvroKind.Boolean => from.ReadBoolean(),
-            AvroKind.Int => from.ReadInt(),
-            AvroKind.Long => from.ReadLong(),
-            AvroKind.Float => from.ReadFloat(),
-            AvroKind.Double => from.ReadDouble(),
-            AvroKind.String => Encoding.UTF8.GetString(from.ReadString()),
-            AvroKind.Bytes => from.ReadBytes().ToArray(),
-            AvroKind.Enum => schema.Symbols[from.ReadSymbol(schema.Symbols.Count)],
+            AvroKind.Boolean => decoder.ReadBoolean(),
+            AvroKind.Int => decoder.ReadInt(),
+            AvroKind.Long => decoder.ReadLong(),
+            AvroKind.Float => decoder.ReadFloat(),
+            AvroKind.Double => decoder.ReadDouble(),
+            AvroKind.String => Encoding.UTF8.GetString(decoder.ReadString()),
+            AvroKind.Bytes => decoder.ReadBytes().ToArray(),
+            AvroKind.Enum => schema.Symbols[decoder.ReadSymbol(schema.Symbols.Count)],
             _ => throw new ArgumentException($"{schema.Kind} is not a scalar type.", nameof(schema)),
         };
     }
@@ -95,11 +95,11 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
             return Read(branch, type);
         }
 
-        // The choice has no field for null.
+        // A choice is a struct with one field per non-null branch, so the branches after null shift down by one.
         var nullBranch = union.FindBranch("null");
-        var chosen = nullBranch >= 0 && nullBranch < index ? index - 1 : index;
+        var fieldIndex = nullBranch >= 0 && nullBranch < index ? index - 1 : index;
         var choice = new object?[type.Fields.Count];
-        choice[chosen] = Read(branch, type.Fields[chosen].Type);
+        choice[fieldIndex] = Read(branch, type.Fields[fieldIndex].Type);
         return form.OfFields(type, choice);
     }
 

@@ -59,8 +59,8 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
 
                 _encoder.WriteFixed(bytes);
                 break;
-            case (AvroKind.Array or AvroKind.Map, IReadOnlyDictionary<object, object?> map) when type.Kind
-                == DataKind.Map:
+            case (AvroKind.Array or AvroKind.Map, IReadOnlyDictionary<object, object?> map)
+                when type.Kind == DataKind.Map:
                 WriteMap(schema, type, map);
                 break;
             case (AvroKind.Array, IReadOnlyList<object?> list) when type.Kind == DataKind.List:
@@ -182,7 +182,7 @@ internal ref struct AvroValueWriter(IBufferWriter<byte> destination, ValueForm f
             return FindAlternative(union, type, name, value);
         }
 
-        // A union that is not a choice has only one branch besides null.
+        // A union that does not map to DataKind.Choice has exactly one non-null branch.
         var valueBranch = union.Parts[0].Kind == AvroKind.Null ? 1 : 0;
         return (valueBranch, type);
     }

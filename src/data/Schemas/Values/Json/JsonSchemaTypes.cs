@@ -7,8 +7,9 @@ namespace Milena.Schemas;
 /// Maps a JSON Schema to a <see cref="DataType"/>, with the annotations that Confluent's converter writes.
 /// </summary>
 /// <remarks>
-/// SQL leaves out the properties and alternatives that it has no type for, and Connect refuses the schema. For SQL, a
-/// field is optional if its schema takes null, and a map's key is optional if the map is a list of entries.
+/// If a property or alternative has no equivalent type, the SQL mapping omits it, while the Connect mapping rejects the
+/// schema. For SQL, a field is optional if its schema allows null, and a map's key is optional if the map is written as
+/// a list of entries.
 /// </remarks>
 internal sealed class JsonSchemaTypes(TypeRules rules)
 {
@@ -206,7 +207,7 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
     }
 
     /// <summary>
-    /// Several schemas for one value: usually a type and its bounds, or an object and the object that it extends.
+    /// Maps <c>allOf</c>, which usually combines a type with its bounds, or an object with the object that it extends.
     /// </summary>
     private DataType? MapAllOf(JsonSchemaNode node)
     {
@@ -232,7 +233,8 @@ internal sealed class JsonSchemaTypes(TypeRules rules)
         var mergedFields = types.SelectMany(type => type.Fields).DistinctBy(field => field.Name);
         return types[^1] with { Fields = [.. mergedFields] };
 
-        // A choice is a struct for Connect. SQL takes the first of several scalar types.
+        // Parts can be combined only within one family. Connect counts a choice as a struct. SQL puts all scalar
+        // kinds into one family, represented by String, and then uses the first part's type.
         DataKind GetTypeFamily(DataType type) => type.Kind switch
         {
             DataKind.Choice when rules.IsConnect => DataKind.Struct,

@@ -15,7 +15,7 @@ internal sealed record ProtoFieldPlan(ProtoFieldShape Shape, DataType Type)
     public int Place { get; init; }
 
     /// <summary>
-    /// For a member of a oneof, its position in the choice that stands at <see cref="Place"/>; otherwise -1.
+    /// For a member of a oneof, its index within the oneof's struct, which is at <see cref="Place"/>; otherwise -1.
     /// </summary>
     public int Member { get; init; } = -1;
 

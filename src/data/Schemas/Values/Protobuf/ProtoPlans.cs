@@ -23,14 +23,14 @@ internal sealed class ProtoPlans(ProtobufSchema schema, TypeRules rules)
 
     private ProtoMessagePlan PlanMessage(string name)
     {
-        var type = FindType(name, null);
+        var type = FindType(name, scope: null);
         var shape = schema.Shapes.Find(name);
         if (type?.Message is not { } message || shape is null)
         {
             throw new FormatException($"Of the message {name} only the name is known.");
         }
 
-        // A oneof becomes a choice, and comes before the other fields.
+        // Each oneof becomes one field of the kind Choice. These fields come before the ordinary fields.
         var plans = new List<ProtoFieldPlan>();
         var fields = new List<DataField>();
         foreach (var oneOf in message.OneOfs)

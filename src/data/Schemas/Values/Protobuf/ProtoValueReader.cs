@@ -4,7 +4,7 @@ using System.Text.Unicode;
 
 namespace Milena.Schemas;
 
-/// <summary>Reads Protobuf messages as values.</summary>
+/// <summary>Decodes Protobuf messages into .NET values, represented as the <see cref="ValueForm"/> defines.</summary>
 internal sealed class ProtoValueReader(ValueForm form)
 {
     /// <summary>Limits the work of bringing a decimal to the scale of its type.</summary>
@@ -41,7 +41,8 @@ internal sealed class ProtoValueReader(ValueForm form)
 
     private static ReadOnlySpan<byte> ReadContent(ref ProtoDecoder decoder, int number, ProtoWire wire, int depth)
     {
-        RequireRead(depth < ProtoDecoder.MaxDepth & decoder.TryReadContent(number, wire, depth, out var content));
+        var isRead = decoder.TryReadContent(number, wire, depth, out var content);
+        RequireRead(isRead && depth < ProtoDecoder.MaxDepth);
         return content;
     }
 
@@ -116,11 +117,11 @@ internal sealed class ProtoValueReader(ValueForm form)
         ((Dictionary<object, object?>)map)[key] = value;
     }
 
-    private void ReadItems(ProtoFieldPlan field, ref ProtoDecoder decoder, ProtoWire wire, int depth, List<object?> to)
+    private void ReadItems(ProtoFieldPlan field, ref ProtoDecoder decoder, ProtoWire wire, int depth, List<object?> items)
     {
         if (!field.Shape.IsScalar || wire != ProtoWire.Length)
         {
-            to.Add(ReadValue(field, ref decoder, wire, depth));
+            items.Add(ReadValue(field, ref decoder, wire, depth));
             return;
         }
 
@@ -128,7 +129,7 @@ internal sealed class ProtoValueReader(ValueForm form)
         while (!packed.IsAtEnd)
         {
             RequireRead(packed.TryReadBits(field.Shape.Wire, out var bits));
-            to.Add(ConvertScalar(field, bits));
+            items.Add(ConvertScalar(field, bits));
         }
     }
 
@@ -160,7 +161,11 @@ internal sealed class ProtoValueReader(ValueForm form)
             return field.IsWrapper ? ReadFields(message, data, depth)[0] : Read(message, field.Type, data, depth);
         }
 
-        // Decimals, dates and times have up to four numbers, and a decimal has its digits as bytes.
+        // The message is a logical type. Collect its integer fields, indexed by field number:
+        //   Decimal    1 unscaled value (bytes), 2 precision, 3 scale
+        //   Date       1 year, 2 month, 3 day
+        //   TimeOfDay  1 hours, 2 minutes, 3 seconds, 4 nanos
+        //   Timestamp  1 seconds, 2 nanos
         Span<long> numbers = stackalloc long[5];
         ReadOnlySpan<byte> unscaled = [];
         var decoder = new ProtoDecoder(data);
@@ -172,11 +177,13 @@ internal sealed class ProtoValueReader(ValueForm form)
                 RequireRead(decoder.TryReadVarint(out var bits));
                 numbers[number] = (long)bits;
             }
+            else if (number == 1 && wire == ProtoWire.Length)
+            {
+                RequireRead(decoder.TryReadContent(number, wire, depth: 0, out unscaled));
+            }
             else
             {
-                RequireRead(number == 1 && wire == ProtoWire.Length
-                    ? decoder.TryReadContent(number, wire, 0, out unscaled)
-                    : decoder.TrySkip(number, wire, 0));
+                RequireRead(decoder.TrySkip(number, wire, depth: 0));
             }
         }
 
@@ -185,8 +192,9 @@ internal sealed class ProtoValueReader(ValueForm form)
             return ConvertTime(field, numbers);
         }
 
-        RequireRead(Math.Abs((long)(int)numbers[3]) <= MaxScale);
-        return form.OfDecimal(field.Type, unscaled, (int)numbers[3]);
+        var scale = (int)numbers[3];
+        RequireRead(Math.Abs((long)scale) <= MaxScale);
+        return form.OfDecimal(field.Type, unscaled, scale);
     }
 
     /// <param name="numbers">The fields of the message, by their numbers.</param>

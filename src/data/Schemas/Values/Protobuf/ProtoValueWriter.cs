@@ -7,9 +7,9 @@ namespace Milena.Schemas;
 /// Writes values as Protobuf messages. If a field does not track presence, null becomes 0 or the empty string.
 /// </summary>
 /// <remarks>
-/// The bytes of a key decide its partition, so what a form writes for a value must not change between versions.
+/// A key's bytes determine its partition, so the encoding of a value must not change between releases.
 /// </remarks>
-internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
+internal readonly struct ProtoValueWriter(ProtoEncoder encoder, ValueForm form)
 {
     /// <param name="value">A struct.</param>
     /// <exception cref="FormatException">A value does not fit its field.</exception>
@@ -31,7 +31,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             return content;
         }
 
-        // A struct that has no field for a oneof may have its members as fields of its own.
+        // If the struct has no nested struct for the oneof, look for the member directly among the struct's fields.
         var holder = isFound && form.IsStruct(content!) ? content! : value;
         form.TryGetField(type.Fields[field.Place].Type, holder, field.Member, out var memberValue);
         return memberValue;
@@ -69,8 +69,8 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
 
     private void WriteMapEntry(ProtoFieldPlan map, object key, object? value)
     {
-        to.WriteTag(map.Shape.Number, ProtoWire.Length);
-        var start = to.BeginDelimited();
+        encoder.WriteTag(map.Shape.Number, ProtoWire.Length);
+        var start = encoder.BeginDelimited();
         if (form.Rules.IsConnect)
         {
             WriteValue(map.Message!.Fields[0], key);
@@ -87,7 +87,7 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
             WriteField(map.Message.Fields[1], value);
         }
 
-        to.EndDelimited(start);
+        encoder.EndDelimited(start);
     }
 
     private void WriteItems(ProtoFieldPlan field, IReadOnlyList<object?> list)
@@ -106,14 +106,14 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
         }
         else if (list.Count > 0)
         {
-            to.WriteTag(field.Shape.Number, ProtoWire.Length);
-            var start = to.BeginDelimited();
+            encoder.WriteTag(field.Shape.Number, ProtoWire.Length);
+            var start = encoder.BeginDelimited();
             for (var i = 0; i < list.Count; i++)
             {
-                to.WriteBits(field.Shape.Wire, EncodeScalar(field, list[i]));
+                encoder.WriteBits(field.Shape.Wire, EncodeScalar(field, list[i]));
             }
 
-            to.EndDelimited(start);
+            encoder.EndDelimited(start);
         }
     }
 
@@ -122,29 +122,29 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
     /// </param>
     private void WriteValue(ProtoFieldPlan field, object? value)
     {
-        to.WriteTag(field.Shape.Number, field.Shape.Wire);
+        encoder.WriteTag(field.Shape.Number, field.Shape.Wire);
         if (field.Shape.IsScalar)
         {
-            to.WriteBits(field.Shape.Wire, EncodeScalar(field, value));
+            encoder.WriteBits(field.Shape.Wire, EncodeScalar(field, value));
             return;
         }
 
         switch (field.Shape.Kind)
         {
             case ProtoKind.String when value is string or null:
-                to.WriteContent(Encoding.UTF8.GetBytes((string?)value ?? ""));
+                encoder.WriteContent(Encoding.UTF8.GetBytes((string?)value ?? ""));
                 break;
             case ProtoKind.Bytes when value is byte[] or null:
-                to.WriteContent((byte[]?)value);
+                encoder.WriteContent((byte[]?)value);
                 break;
             case ProtoKind.Group:
                 WriteMessage(field, value);
-                to.WriteTag(field.Shape.Number, ProtoWire.EndGroup);
+                encoder.WriteTag(field.Shape.Number, ProtoWire.EndGroup);
                 break;
             case ProtoKind.Message:
-                var start = to.BeginDelimited();
+                var start = encoder.BeginDelimited();
                 WriteMessage(field, value);
-                to.EndDelimited(start);
+                encoder.EndDelimited(start);
                 break;
             default:
                 throw CreateMismatchError(field, value!);
@@ -184,8 +184,8 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
     /// <summary>Writes confluent.type.Decimal, whose fields are 1: value, 2: precision, 3: scale.</summary>
     private void WriteDecimal(DataType type, byte[] unscaled)
     {
-        to.WriteTag(1, ProtoWire.Length);
-        to.WriteContent(unscaled);
+        encoder.WriteTag(1, ProtoWire.Length);
+        encoder.WriteContent(unscaled);
         if (!form.Rules.IsConnect)
         {
             WriteVarintUnlessZero(2, type.Precision);
@@ -249,8 +249,8 @@ internal readonly struct ProtoValueWriter(ProtoEncoder to, ValueForm form)
     {
         if (value != 0)
         {
-            to.WriteTag(fieldNumber, ProtoWire.Varint);
-            to.WriteVarint((ulong)value);
+            encoder.WriteTag(fieldNumber, ProtoWire.Varint);
+            encoder.WriteVarint((ulong)value);
         }
     }
 
