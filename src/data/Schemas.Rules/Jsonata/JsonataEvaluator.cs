@@ -114,6 +114,7 @@ internal sealed class JsonataEvaluator
         return JsonataValues.Collapse(value);
     }
 
+    /// <param name="isLast">Whether the node is in tail position.</param>
     private object? EvaluateWithoutFilters(JsonataNode node, object? input, JsonataScope scope, bool isLast)
     {
         switch (node.Kind)

@@ -18,14 +18,17 @@ internal abstract class ValueForm(TypeRules rules)
 
     public TypeRules Rules => rules;
 
+    /// <summary>Creates a struct from its field values.</summary>
     /// <param name="type">A struct or a choice.</param>
     /// <param name="fields">The values in the order of the type's fields. The form may keep the array.</param>
     public abstract object OfFields(DataType type, object?[] fields);
 
+    /// <summary>Creates a small integer, date, time or timestamp from its encoded number.</summary>
     /// <param name="type">An integer of 8 or 16 bits, a date in days, or a time or timestamp in milliseconds.</param>
     /// <param name="ticks">The part of a time below a millisecond, in units of 100 ns.</param>
     public abstract object OfNumber(DataType type, long number, int ticks = 0);
 
+    /// <summary>Creates a decimal from its unscaled value.</summary>
     /// <param name="unscaled">The digits as a big-endian integer.</param>
     /// <param name="scale">The scale that the data itself states; null if only the type has a scale.</param>
     public abstract object OfDecimal(DataType type, ReadOnlySpan<byte> unscaled, int? scale);
