@@ -4,8 +4,8 @@ namespace Milena.Connect.Api;
 public class ConnectException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>
-/// The same call may work later: it is repeated with growing pauses, for no longer than <c>errors.retry.timeout</c>
-/// where that is set.
+/// A transient failure. The worker retries the call with backoff, for no longer than <c>errors.retry.timeout</c> if
+/// that is set.
 /// </summary>
 public class RetriableException(string message, Exception? inner = null) : ConnectException(message, inner)
 {
@@ -23,8 +23,8 @@ public class RetriableException(string message, Exception? inner = null) : Conne
 public class DataException(string message, Exception? inner = null) : ConnectException(message, inner);
 
 /// <summary>
-/// The other system has rejected a batch because of its size or the data of a record, and is known to have written none
-/// of it. <see cref="BatchSplitter"/> then writes the halves.
+/// The external system has rejected a batch because of its size or the data of a record, and is known to have written
+/// none of it. <see cref="BatchSplitter"/> then splits the batch in two and writes each half separately.
 /// </summary>
 public class BatchRejectedException(string message, Exception? inner = null) : DataException(message, inner);
 

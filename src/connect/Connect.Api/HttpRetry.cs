@@ -26,12 +26,14 @@ public static class HttpRetry
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static TimeSpan LongestBackoff => MaxBackoff;
 
-    /// <summary>Whether the same request may succeed later.</summary>
+    /// <summary>
+    /// Whether the same request may succeed later: Request Timeout, Too Early, Too Many Requests, or a server error.
+    /// </summary>
     public static bool IsTemporary(int status) => status is 408 or 425 or 429 or >= 500;
 
     /// <summary>The pause that the header <c>Retry-After</c> asks for; zero without one.</summary>
     /// <remarks>
-    /// A date is compared with the response's own <c>Date</c>, so that a difference between the clocks does not count.
+    /// If the header holds a date, it is compared with the response's <c>Date</c>, so that clock skew has no effect.
     /// </remarks>
     public static TimeSpan RetryAfterOf(HttpResponseMessage response)
     {

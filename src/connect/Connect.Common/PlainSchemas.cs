@@ -2,10 +2,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Common;
 
-/// <summary>The schemas of values that come without one.</summary>
+/// <summary>Infers the schemas of schemaless values.</summary>
 internal static class PlainSchemas
 {
-    /// <summary>Null for lists and maps: what they hold may change from record to record.</summary>
+    /// <summary>Returns null for lists and maps, whose element types may change from record to record.</summary>
     public static Schema? Find(object value) => value switch
     {
         Struct fields => fields.Schema,

@@ -7,13 +7,13 @@ internal static class SqlServerErrors
 {
     public const int InvalidObjectName = 208;
 
-    /// <summary>The driver refuses to connect without it.</summary>
+    /// <summary>The advice to show in invariant globalization mode, in which the driver refuses to connect.</summary>
     public const string Needs =
         "Install libicu, and start the program with the variable DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false.";
 
     /// <summary>
-    /// From this severity on, the connection is gone. On Linux, the driver has no reliable numbers for failures of the
-    /// network.
+    /// An error of at least this severity means that the connection is lost. The severity is checked because, on Linux,
+    /// the driver has no reliable error numbers for network failures.
     /// </summary>
     private const int FatalSeverity = 20;
 
@@ -41,10 +41,10 @@ internal static class SqlServerErrors
         515, 547, 550, 2601, 2627,
     ];
 
-    /// <summary>Whether the values of a row are the cause. The numbers from 9400 are those of the XML parser.</summary>
+    /// <summary>Whether a row's values caused the error. 9400 to 9465 are XML parsing errors.</summary>
     public static bool IsDataError(int number) => DataErrors.Contains(number) || number is >= 9400 and <= 9465;
 
-    /// <summary>Whether another try may work. A certificate that is not trusted stays so.</summary>
+    /// <summary>Whether a retry may succeed. An untrusted certificate is a permanent error.</summary>
     public static bool IsTransient(int number, byte severity, Exception? cause) =>
         cause is not AuthenticationException && (severity >= FatalSeverity || TransientErrors.Contains(number));
 }

@@ -20,7 +20,7 @@ namespace Milena.Connect.Formats;
 /// </remarks>
 internal sealed class AvroContainer
 {
-    /// <summary>The longest block, in bytes, both compressed and not.</summary>
+    /// <summary>The maximum size of a block in bytes. It applies before and after decompression.</summary>
     private const int MaxBlockLength = 64 << 20;
 
     private const int MarkerBytes = 16;
@@ -115,9 +115,9 @@ internal sealed class AvroContainer
         return data;
     }
 
-    private static ReadOnlyMemory<byte> ReadAll(Stream unpacking)
+    private static ReadOnlyMemory<byte> ReadAll(Stream decompressor)
     {
-        using var source = unpacking;
+        using var source = decompressor;
         var data = new MemoryStream();
         Span<byte> piece = stackalloc byte[8 << 10];
         while (true)
@@ -192,6 +192,7 @@ internal sealed class AvroContainer
 
     private long ReadLong() => ReadLong(_content.ReadByte());
 
+    /// <summary>Reads a zigzag varint: 7 bits per byte, with the high bit set if another byte follows.</summary>
     /// <param name="next">The number's first byte.</param>
     private long ReadLong(int next)
     {

@@ -183,13 +183,13 @@ internal abstract class AvroSchemaWriter
     /// <returns>False if the same type has been declared with this name.</returns>
     private bool TryDeclare(string name, Schema schema)
     {
-        var bare = schema with { IsOptional = false, Default = null };
-        if (_declaredTypes.TryAdd(name, bare))
+        var requiredSchema = schema with { IsOptional = false, Default = null };
+        if (_declaredTypes.TryAdd(name, requiredSchema))
         {
             return true;
         }
 
-        if (!_declaredTypes[name].Equals(bare))
+        if (!_declaredTypes[name].Equals(requiredSchema))
         {
             throw new DataException($"Two different types have the name {name}.");
         }

@@ -1,7 +1,7 @@
 namespace Milena.Connect.Hub;
 
 /// <summary>Writes to another stream, up to a limit, because a small package may unpack to any size.</summary>
-internal sealed class BoundedStream(Stream inner, long max, string what) : Stream
+internal sealed class BoundedStream(Stream inner, long maxBytes, string packageName) : Stream
 {
     public const long MaxPackage = 1L << 30;
 
@@ -58,9 +58,9 @@ internal sealed class BoundedStream(Stream inner, long max, string what) : Strea
 
     private void CountAgainstLimit(int bytes)
     {
-        if (_writtenBytes + bytes > max)
+        if (_writtenBytes + bytes > maxBytes)
         {
-            throw new HubException($"{what} is refused: it has more than {max >> 20} MiB.");
+            throw new HubException($"{packageName} is refused: it has more than {maxBytes >> 20} MiB.");
         }
 
         _writtenBytes += bytes;

@@ -7,8 +7,8 @@ namespace Milena.Connect.Hub;
 public static class BuiltInPackages
 {
     /// <summary>
-    /// The packages that a worker supplies to its plug-ins. Only the version of the API that plug-ins are written
-    /// against matters.
+    /// The packages that a worker supplies to its plug-ins, with their versions. Only the version of the plug-in API is
+    /// checked; null accepts any version.
     /// </summary>
     public static IReadOnlyDictionary<string, string?> Provided { get; } = new Dictionary<string, string?>(
         StringComparer.OrdinalIgnoreCase)

@@ -54,6 +54,7 @@ internal static class MachineFiles
 
         void AddFiles(IEnumerable<string> paths)
         {
+            // Skip documentation, debug symbols, and "_._", which is NuGet's placeholder for an empty folder.
             foreach (var path in paths.Where(path => Path.GetExtension(path) is not (".xml" or ".pdb" or "._")))
             {
                 var fileName = path[(path.LastIndexOf('/') + 1)..];

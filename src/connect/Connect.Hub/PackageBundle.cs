@@ -8,14 +8,14 @@ namespace Milena.Connect.Hub;
 /// One file with a package and all packages that it needs, from which any machine can install it without a feed.
 /// </summary>
 /// <remarks>
-/// A zip file whose entries are the packages as their feeds gave them, named <c>ID/VERSION</c>, the plug-in first.
+/// A zip file of unmodified NuGet packages, in entries named <c>ID/VERSION</c>. The plug-in is the first entry.
 /// </remarks>
 public static class PackageBundle
 {
     /// <summary>A fixed timestamp, so that the same packages always give the same bytes.</summary>
     private static readonly DateTimeOffset EntryTimestamp = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    /// <summary>Creates a plug-in's folder with the files that this machine needs, whole or not at all.</summary>
+    /// <summary>Atomically creates a plug-in's folder with the files that this machine needs.</summary>
     /// <param name="findProblem">Inspects the files. Returns why they are not a plug-in, or null.</param>
     /// <exception cref="HubException">The package is refused, or cannot be written.</exception>
     public static async Task<InstalledPlugin> UnpackAsync(
@@ -29,7 +29,7 @@ public static class PackageBundle
             .InstallAsync([.. packages], folder, findProblem, cancellation);
     }
 
-    /// <exception cref="HubException">A feed does not give a package, or all together are too large.</exception>
+    /// <exception cref="HubException">A download fails, or the packages exceed the total size limit.</exception>
     internal static async Task WriteAsync(
         IReadOnlyList<ChosenPackage> packages, string bundle, CancellationToken cancellation)
     {
@@ -40,7 +40,7 @@ public static class PackageBundle
         {
             await package.Feed.DownloadAsync(package.Identity, download, cancellation);
             await using var source = new FileStream(
-                download, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose);
+                download, FileMode.Open, FileAccess.Read, FileShare.None, bufferSize: 4096, FileOptions.DeleteOnClose);
             size += source.Length;
             if (size > BoundedStream.MaxPackage)
             {

@@ -26,7 +26,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
 
     public string Name => source.Source;
 
-    /// <summary>All packages that have the tag of plug-ins, in their newest version.</summary>
+    /// <summary>Finds the newest version of each package tagged with <see cref="PluginPackage.Tag"/>.</summary>
     /// <exception cref="FeedException">The feed does not respond.</exception>
     public Task<List<PluginPackage>> FindPluginsAsync(CancellationToken cancellation) =>
         RequestAsync<PackageSearchResource, List<PluginPackage>>(WaitTimeout, cancellation, SearchPluginsAsync);

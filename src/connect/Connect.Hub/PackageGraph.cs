@@ -4,12 +4,12 @@ using NuGet.Versioning;
 
 namespace Milena.Connect.Hub;
 
-/// <summary>A package in the version that is installed, and the feed that gives it.</summary>
+/// <summary>A package version selected for installation, and the feed to download it from.</summary>
 internal sealed record ChosenPackage(
     PackageIdentity Identity, PackageFeed Feed, IReadOnlyList<PackageDependency> Dependencies);
 
 /// <summary>
-/// Chooses one version of each package that a plug-in needs: the lowest that all of them accept, as a build does.
+/// Resolves a plug-in's dependencies. Like a build, it picks the lowest version that all dependent packages accept.
 /// </summary>
 /// <param name="feeds">
 /// Each package comes from the first feed that has it, so that a later feed cannot slip in a newer version under its
@@ -22,7 +22,7 @@ internal sealed class PackageGraph(
 {
     private const int MaxPackages = 500;
 
-    /// <summary>Each round raises at least one version.</summary>
+    /// <summary>Limits how often the dependency walk restarts. Each restart raises at least one version.</summary>
     private const int MaxRounds = 1000;
 
     private static readonly NuGetFramework Framework = NuGetFramework.Parse($"net{Environment.Version.ToString(2)}");
@@ -34,7 +34,7 @@ internal sealed class PackageGraph(
     /// <param name="version">
     /// Null or <c>latest</c> for the newest release, or the newest preview where there is no release.
     /// </param>
-    /// <returns>The package itself first, and those nearest to it next.</returns>
+    /// <returns>The package itself, followed by its dependencies in breadth-first order.</returns>
     /// <exception cref="HubException">
     /// There is no such package, or two need a third one in versions that exclude each other.
     /// </exception>
@@ -43,7 +43,7 @@ internal sealed class PackageGraph(
     {
         var root = await FindRootAsync(id, version, cancellation);
         var chosenVersions = new Dictionary<string, NuGetVersion>(StringComparer.OrdinalIgnoreCase);
-        for (var round = 0; round < MaxRounds; round++)
+        for (var walk = 0; walk < MaxRounds; walk++)
         {
             if (await WalkDependenciesAsync(root, chosenVersions, cancellation) is { } packages)
             {
@@ -59,7 +59,7 @@ internal sealed class PackageGraph(
     private async Task<List<ChosenPackage>?> WalkDependenciesAsync(
         PackageIdentity root, Dictionary<string, NuGetVersion> chosenVersions, CancellationToken cancellation)
     {
-        var needs =
+        var requiredRanges =
             new Dictionary<string, List<(PackageIdentity By, VersionRange Range)>>(StringComparer.OrdinalIgnoreCase);
         List<ChosenPackage> packages = [await GetPackageAsync(root, cancellation)];
         // Breadth first: the list grows while it is walked.
@@ -73,8 +73,8 @@ internal sealed class PackageGraph(
                     continue;
                 }
 
-                var isNew = needs.TryAdd(dependency.Id, []);
-                var ranges = needs[dependency.Id];
+                var isNew = requiredRanges.TryAdd(dependency.Id, []);
+                var ranges = requiredRanges[dependency.Id];
                 ranges.Add((package.Identity, dependency.VersionRange));
                 if (!chosenVersions.TryGetValue(dependency.Id, out var version)
                     || !dependency.VersionRange.Satisfies(version))
@@ -209,8 +209,8 @@ internal sealed class PackageGraph(
             return true;
         }
 
-        // The API only grows, so an upper bound does not count: three releases called themselves 0.1.0, and their
-        // plug-ins may ask for just that.
+        // Ignore the range's upper bound, because the API is backward compatible. Three releases shared the version
+        // number 0.1.0, and plug-ins built for them may require exactly that version.
         var atLeast = new VersionRange(dependency.VersionRange.MinVersion, dependency.VersionRange.IsMinInclusive);
         // The fourth number of a version only tells builds of the same API apart.
         var build = atLeast.MinVersion?.Revision ?? 0;

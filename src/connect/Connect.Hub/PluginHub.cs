@@ -9,8 +9,8 @@ public sealed class PluginHub : IDisposable
     private readonly List<PackageFeed> _feeds;
 
     /// <param name="sources">
-    /// Addresses of feeds, and folders. Those that NuGet is configured with are asked after them: a plug-in may need
-    /// packages from there.
+    /// Feed URLs and folders. The sources in NuGet's configuration are queried after these, because a plug-in's
+    /// dependencies may come from there.
     /// </param>
     /// <exception cref="HubException">A folder does not exist, or NuGet's configuration cannot be read.</exception>
     public PluginHub(IReadOnlyList<string> sources)
@@ -36,7 +36,7 @@ public sealed class PluginHub : IDisposable
     /// </summary>
     private int PluginFeedCount { get; }
 
-    /// <summary>A hub that asks these feeds and folders and no others, also for what a plug-in needs.</summary>
+    /// <summary>Creates a hub that uses only the given sources, even for dependencies.</summary>
     /// <exception cref="HubException">A folder does not exist.</exception>
     public static PluginHub Only(IReadOnlyList<string> sources) => new(sources, []);
 
@@ -62,7 +62,7 @@ public sealed class PluginHub : IDisposable
         return (packages, problems);
     }
 
-    /// <summary>Installs a package with all that it needs, or nothing.</summary>
+    /// <summary>Atomically installs a package and its dependencies.</summary>
     /// <param name="version">Null for the newest.</param>
     /// <param name="provided">
     /// Packages that the host gives to plug-ins, with their versions; null for any version. They are not installed.
@@ -149,7 +149,7 @@ public sealed class PluginHub : IDisposable
         return new PackageSource(Path.GetFullPath(source));
     }
 
-    /// <summary>Takes a user and a password out of the address, because messages name it.</summary>
+    /// <summary>Moves the user and password from the URL into credentials, because messages show the URL.</summary>
     private static PackageSource CreateFeedSource(Uri address)
     {
         var url = address.OriginalString;

@@ -12,9 +12,9 @@ public sealed record InstalledPlugin(PluginPackage Package, string Folder);
 internal sealed record PackageCopy(PackageIdentity Identity, Func<string, Task> CopyAsync);
 
 /// <summary>
-/// The plug-ins of one folder: each version of a package lies in a folder of its own, with all that it needs.
+/// Manages the plug-ins in a root folder. Each package version has its own subfolder, which includes its dependencies.
 /// </summary>
-/// <param name="root">As <c>plugin.path</c> names it. It need not exist.</param>
+/// <param name="root">A folder from <c>plugin.path</c>. It need not exist.</param>
 public sealed class PluginInstaller(string root)
 {
     private const string ManifestExtension = ".nuspec";
@@ -50,7 +50,7 @@ public sealed class PluginInstaller(string root)
     /// <summary>Removes one version of a plug-in, or all of them.</summary>
     /// <param name="version">Null for all.</param>
     /// <returns>What was removed.</returns>
-    /// <exception cref="HubException">There is none, or a file is in use.</exception>
+    /// <exception cref="HubException">The plug-in is not installed, or a file is in use.</exception>
     public IReadOnlyList<InstalledPlugin> Remove(string id, string? version)
     {
         var installed = List();
@@ -86,11 +86,11 @@ public sealed class PluginInstaller(string root)
         return matches;
     }
 
-    /// <summary>Installs a package with all that it needs, or nothing.</summary>
+    /// <summary>Atomically installs a package and its dependencies.</summary>
     /// <param name="findProblem">
     /// Inspects the folder before it gets its final name. Returns why it is not a plug-in, or null.
     /// </param>
-    /// <exception cref="HubException">It is there already, is refused, or cannot be written.</exception>
+    /// <exception cref="HubException">The package is already installed, is refused, or cannot be written.</exception>
     internal async Task<InstalledPlugin> InstallAsync(
         IReadOnlyList<ChosenPackage> packages, Func<string, string?> findProblem, CancellationToken cancellation)
     {
@@ -110,7 +110,7 @@ public sealed class PluginInstaller(string root)
         return await InstallAsync([.. copies], target, findProblem, cancellation);
     }
 
-    /// <param name="packages">The plug-in first.</param>
+    /// <param name="packages">The plug-in, followed by its dependencies.</param>
     /// <param name="target">The folder to create below the root.</param>
     internal async Task<InstalledPlugin> InstallAsync(
         IReadOnlyList<PackageCopy> packages,
@@ -241,7 +241,7 @@ public sealed class PluginInstaller(string root)
         path.Contains('\\', StringComparison.Ordinal)
         || path.Contains(':', StringComparison.Ordinal)
         || path.StartsWith('/')
-            || path.Split('/').Contains("..");
+        || path.Split('/').Contains("..");
 
     /// <returns>Null for a folder without a package manifest.</returns>
     private static InstalledPlugin? ReadInstalledPlugin(string folder)

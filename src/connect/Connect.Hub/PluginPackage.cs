@@ -1,14 +1,14 @@
 namespace Milena.Connect.Hub;
 
-/// <summary>Where users of a package with plug-ins find help.</summary>
+/// <summary>Who supports a plug-in package.</summary>
 public enum SupportLevel
 {
     BuiltIn,
     Community,
 }
 
-/// <summary>A package with plug-ins, as a list shows it.</summary>
-/// <param name="Kinds">Some of <see cref="AllKinds"/>, as its tags say; empty where they say nothing.</param>
+/// <summary>The metadata of a plug-in package, for listings.</summary>
+/// <param name="Kinds">The entries of <see cref="AllKinds"/> that occur in the package's tags; may be empty.</param>
 public sealed record PluginPackage(
     string Id, string Version, string Description, IReadOnlyList<string> Kinds, SupportLevel Support)
 {
@@ -49,7 +49,7 @@ public sealed record PluginPackage(
             id, version, CollapseWhitespace(description), [.. AllKinds.Where(tagSet.Contains)], support);
     }
 
-    /// <summary>The same package with what its publisher says about itself. Empty texts count as none.</summary>
+    /// <summary>Returns a copy with the publisher's details. Empty strings become null.</summary>
     internal PluginPackage With(string? authors, string? license, string? projectUrl) =>
         this with
         {

@@ -70,7 +70,7 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
                 node, node.Configuration.SettingsOf<ConnectSettings>(), LoadBuiltIn(), node.Get<SchemasService>()));
 }
 
-/// <param name="Worker">By Kafka's names.</param>
+/// <param name="Worker">The worker settings, under the names that Kafka Connect uses.</param>
 /// <param name="PluginPath">The folders with plug-ins, at least one.</param>
 public sealed record ConnectSettings(
     IReadOnlyDictionary<string, string?> Worker, IReadOnlyList<string> PluginPath, HubSettings Hub)
@@ -79,12 +79,15 @@ public sealed record ConnectSettings(
 
     internal bool HasStrictFolders { get; init; }
 
-    /// <summary>The topic of configurations comes first. The defaults are constants, which load no assembly.</summary>
+    /// <summary>
+    /// The config, offset and status topics, in that order. Without worker settings only constants are read, which
+    /// avoids loading the Connect runtime assembly.
+    /// </summary>
     internal IReadOnlyList<string> StateTopics => Worker.Count == 0
         ? [ConnectOptions.DefaultConfigTopic, ConnectOptions.DefaultOffsetTopic, ConnectOptions.DefaultStatusTopic]
         : ReadStateTopics();
 
-    /// <returns>Null on a node without authentication, unless its settings ask for the confinement.</returns>
+    /// <returns>Null if file access is unrestricted: the node has neither authentication nor folder settings.</returns>
     internal AllowedFolders? CreateAllowedFolders(bool hasLogins)
     {
         var isConfined = hasLogins || HasStrictFolders || FileFolders.Count > 0;

@@ -29,16 +29,17 @@ internal sealed class ConnectService(
     public override TimeSpan DrainTimeout => _leaveTimeout ?? base.DrainTimeout;
 
     /// <summary>
-    /// Short if the drain has not finished: tasks have had their time, and are now waiting for a cluster that is gone.
+    /// The timeout is short if the drain did not finish. The tasks have then used up the drain timeout, and are only
+    /// waiting for a cluster that has already stopped.
     /// </summary>
     public override TimeSpan StopTimeout => TimeSpan.FromSeconds(_leaving.IsCompleted ? 10 : 1);
 
-    /// <summary>Null until it is loaded, and where it is switched off.</summary>
+    /// <summary>Null until the service is loaded, or if it is disabled.</summary>
     public ConnectServer? Server { get; private set; }
 
     /// <summary>
-    /// Only a worker can check its settings. One with a hub fetches the cluster's packages before a connector needs
-    /// them.
+    /// The service loads at startup if there are worker settings, because only a worker can validate them. It also does
+    /// if the plug-in hub is enabled, so that the cluster's packages are fetched before a connector needs them.
     /// </summary>
     protected override bool LoadsAtStart => settings.Worker.Count > 0 || settings.Hub.Key is not null;
 

@@ -5,7 +5,7 @@ using Milena.Settings;
 namespace Milena.Connect.Modules;
 
 /// <summary>Where plug-ins for the cluster come from, and which users may install them.</summary>
-/// <remarks>Not a record, so that the key is in no <see cref="object.ToString"/>.</remarks>
+/// <remarks>This is not a record, because a record's <see cref="object.ToString"/> would print the secret key.</remarks>
 public sealed class HubSettings
 {
     internal const string FeedsKey = "milena.connect.hub.feeds";
@@ -13,10 +13,10 @@ public sealed class HubSettings
     private const string SecretKey = "milena.connect.hub.secret.key";
     private const string InstallersKey = "milena.connect.hub.installers";
 
-    /// <summary>Readers of the topic see signed records, and could find a short key by brute force.</summary>
+    /// <summary>Anyone who can read the hub's topic could brute-force a short key from its signed records.</summary>
     private const int MinKeyLength = 32;
 
-    /// <summary>Null on a node that takes no plug-ins from its cluster.</summary>
+    /// <summary>The secret signing key; null on a node that does not accept plug-ins from its cluster.</summary>
     public string? Key { get; private init; }
 
     /// <summary>Addresses of NuGet feeds, and folders.</summary>
@@ -27,10 +27,10 @@ public sealed class HubSettings
     internal static IReadOnlyList<string> Keys => [SecretKey, FeedsKey, InstallersKey];
 
     /// <exception cref="StartupException">A value is invalid.</exception>
-    internal static HubSettings Read(Dictionary<string, string> own)
+    internal static HubSettings Read(Dictionary<string, string> nodeSettings)
     {
-        var key = own.GetValueOrDefault(SecretKey) is { Length: > 0 } given ? given : null;
-        var installers = own.Users(InstallersKey);
+        var key = nodeSettings.GetValueOrDefault(SecretKey) is { Length: > 0 } given ? given : null;
+        var installers = nodeSettings.Users(InstallersKey);
         var isKeyTooShort = key is { Length: < MinKeyLength };
         var isKeyMissing = key is null && installers.Count > 0;
         if (isKeyTooShort || isKeyMissing)
@@ -39,7 +39,7 @@ public sealed class HubSettings
                 $"{SecretKey} needs at least {MinKeyLength} random characters, the same on all nodes: try openssl rand -hex 32.");
         }
 
-        var feeds = SettingDefinition.SplitList(own.GetValueOrDefault(FeedsKey, ""));
+        var feeds = SettingDefinition.SplitList(nodeSettings.GetValueOrDefault(FeedsKey, ""));
         return new HubSettings { Key = key, Installers = installers, Feeds = [.. feeds.Select(ParseFeed)] };
     }
 

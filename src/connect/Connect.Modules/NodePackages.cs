@@ -9,7 +9,7 @@ namespace Milena.Connect.Modules;
 /// <summary>Adapts Connect.Hub for the worker: lists, downloads and unpacks a node's plug-in packages.</summary>
 /// <param name="pluginPath">Folders with installed plug-ins.</param>
 /// <param name="feeds">
-/// The operator's feeds. Without any, those that NuGet is configured with are searched, and nothing is installed.
+/// The feeds that the operator configured. If empty, searches use NuGet's configured feeds, and installing is disabled.
 /// </param>
 internal sealed class NodePackages(
     IEnumerable<Assembly> builtIn, IReadOnlyList<string> pluginPath, IReadOnlyList<string> feeds) : IPackageBundles

@@ -8,7 +8,8 @@ namespace Milena.Connect.Runtime;
 /// </summary>
 /// <param name="folders">Empty to allow no file.</param>
 /// <param name="isStrict">
-/// Whether stored connectors fail with other paths. Otherwise they keep them, so that an upgrade stops none.
+/// Whether existing connectors fail if they use a path outside these folders. If false, they keep running, so that an
+/// upgrade stops no connector.
 /// </param>
 public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
 {
@@ -25,7 +26,7 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
         FindForbiddenPaths(connector, settings).Where(problem => isStrict || !isStored(problem.Name));
 
     /// <summary>
-    /// Checks a connector or task that starts. Its settings may have reached the config topic in any way.
+    /// Checks a connector or task at startup, because its settings may have reached the config topic unvalidated.
     /// </summary>
     /// <returns>A warning; null if all paths are allowed.</returns>
     /// <exception cref="ConfigException">A path is outside, and the worker is strict.</exception>
@@ -126,7 +127,8 @@ public sealed class AllowedFolders(IReadOnlyList<string> folders, bool isStrict)
     {
         try
         {
-            // .NET removes ".." before links are followed, and native drivers afterwards.
+            // .NET resolves ".." before following symbolic links, while native drivers resolve it afterwards. The two
+            // can reach different files, so both interpretations must be allowed.
             var managedPath = Path.GetFullPath(path);
             var nativePath = Path.Combine(Environment.CurrentDirectory, path);
             return IsInAllowedFolder(managedPath) && IsInAllowedFolder(nativePath);

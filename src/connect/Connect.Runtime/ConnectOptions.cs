@@ -36,14 +36,14 @@ public sealed record ConnectOptions
             settings.Keys.Any(parent => key.StartsWith($"{parent}.", StringComparison.Ordinal));
     }
 
-    /// <summary>Checks a key of a worker in a node's configuration, where it begins with a prefix.</summary>
+    /// <summary>Checks the name of a worker setting. In a node's configuration, such names have a prefix.</summary>
     /// <returns>A warning; null if the setting has an effect.</returns>
     public static string? CheckKey(string prefix, string key) => WorkerKeys.OfNode(prefix).Check(key);
 
     /// <summary>Creates the options of a standalone worker, as in <c>connect-standalone.properties</c>.</summary>
-    /// <param name="settings">They may refer to secrets of their own <c>config.providers</c>.</param>
+    /// <param name="settings">The worker settings. They may refer to secrets through <c>config.providers</c>.</param>
     /// <param name="warn">
-    /// Receives a sentence about each key without effect, and each file of secrets that is not in Unicode.
+    /// Receives a warning for each setting that has no effect, and for each secrets file that is not in Unicode.
     /// </param>
     /// <exception cref="Api.ConfigException">
     /// A setting is missing, or does not work without a group of workers.
@@ -146,10 +146,12 @@ public sealed record ConnectOptions
     /// </summary>
     public Func<bool, CancellationToken, Task<ConnectorPackages>>? FindPackages { get; init; }
 
-    /// <summary>Null to let connectors use every file that the process may.</summary>
+    /// <summary>Restricts the files that connectors may use; null for no restriction.</summary>
     public AllowedFolders? Folders { get; init; }
 
-    /// <summary>Says why the cluster cannot confirm now which members a group has; null if it can.</summary>
+    /// <summary>
+    /// Given a group ID, returns why the cluster currently cannot confirm the group's membership, or null if it can.
+    /// </summary>
     public Func<string, string?> FindCoordinatorProblem { get; init; } = _ => null;
 
     /// <summary>Null for a worker that takes no packages from its cluster, and installs none.</summary>

@@ -80,9 +80,9 @@ public sealed class ConnectServer : IAsyncDisposable
     /// <summary>Starts the worker. Call it once.</summary>
     /// <param name="client">The client for the cluster. The caller disposes it after the worker.</param>
     /// <param name="schemas">
-    /// For converters that write records with a schema. With null, each of them needs <c>schema.registry.url</c>.
+    /// The default registry for schema-based converters. If null, each such converter needs <c>schema.registry.url</c>.
     /// </param>
-    /// <param name="system">Its actors run connectors and tasks.</param>
+    /// <param name="system">The actor system that runs the connectors and tasks.</param>
     /// <exception cref="Api.ConfigException">
     /// The worker's settings are wrong, or its offset file cannot be used.
     /// </exception>

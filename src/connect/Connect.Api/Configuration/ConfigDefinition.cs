@@ -20,7 +20,7 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
     /// <summary>The number of settings.</summary>
     public int Count => _keys.Count;
 
-    /// <summary>Adds a setting behind the others.</summary>
+    /// <summary>Appends a setting.</summary>
     /// <exception cref="ArgumentException">A setting with that name is already defined.</exception>
     public void Add(ConfigKey key)
     {
@@ -98,7 +98,7 @@ public sealed class ConfigDefinition : IReadOnlyCollection<ConfigKey>
 }
 
 /// <summary>The result of validating one setting.</summary>
-/// <param name="Value">As it was given, or its default.</param>
-/// <param name="Errors">Empty where nothing is wrong.</param>
+/// <param name="Value">The text that the user gave, or else the setting's default.</param>
+/// <param name="Errors">The error messages; empty if the value is valid.</param>
 public sealed record ConfigResult(
     ConfigKey Key, string? Value, IReadOnlyList<string> Errors, IReadOnlyList<string> Recommended, bool IsVisible);

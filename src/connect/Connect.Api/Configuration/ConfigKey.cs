@@ -21,7 +21,7 @@ public enum ConfigType
     /// <summary>A number that may have a fraction.</summary>
     Double,
 
-    /// <summary>Texts with commas in between.</summary>
+    /// <summary>A comma-separated list of strings.</summary>
     List,
 
     /// <summary>The name of a class or plug-in.</summary>
@@ -91,17 +91,17 @@ public sealed record ConfigKey(string Name, ConfigType Type, string Documentatio
     public IReadOnlyList<string> AllowedValues { get; init; } = [];
 
     /// <summary>
-    /// Whether the value names a file or folder of the worker's machine. A secured worker confines a connector's to
-    /// some folders.
+    /// Whether the value names a file or folder on the worker's machine. A secured worker accepts such a path in a
+    /// connector's settings only if it lies in one of the allowed folders.
     /// </summary>
     public bool IsPath { get; init; }
 
-    /// <summary>Says what is wrong with a value; null where nothing is.</summary>
+    /// <summary>Validates a parsed value: returns an error message, or null if the value is valid.</summary>
     public Func<object, string?>? FindProblem { get; init; }
 
     /// <summary>Values to choose from, given the other settings.</summary>
     public Func<ConfigValues, IReadOnlyList<string>>? Recommend { get; init; }
 
-    /// <summary>Whether the setting matters, given the others; null for always.</summary>
+    /// <summary>Decides from the other settings whether forms show this setting; null to always show it.</summary>
     public Func<ConfigValues, bool>? IsVisible { get; init; }
 }

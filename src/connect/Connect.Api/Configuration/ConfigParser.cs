@@ -6,7 +6,7 @@ namespace Milena.Connect.Api;
 /// <summary>Parses one setting.</summary>
 internal static class ConfigParser
 {
-    /// <exception cref="ConfigException">It is missing or wrong.</exception>
+    /// <exception cref="ConfigException">The setting is missing or invalid.</exception>
     public static object? Parse(ConfigKey key, string? text)
     {
         text ??= key.Default;

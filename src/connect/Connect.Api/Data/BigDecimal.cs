@@ -15,6 +15,7 @@ public readonly record struct BigDecimal(BigInteger Unscaled, int Scale)
     /// <summary>Converts without loss, and keeps the scale: 9.00 stays 9.00.</summary>
     public static implicit operator BigDecimal(decimal value)
     {
+        // A decimal consists of a 96-bit integer (low, middle and high word) and a word whose top bit is the sign.
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(value, bits);
         var unscaled = new BigInteger((uint)bits[0]) | (new BigInteger((uint)bits[1]) << 32)

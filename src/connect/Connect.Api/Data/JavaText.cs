@@ -99,7 +99,7 @@ public static class JavaText
             return $"{sign}0.0";
         }
 
-        // The number is 0.DIGITS times ten to the power of this.
+        // The number equals 0.<digits> * 10^power.
         var power = exponent + integerLength - (allDigits.Length - digits.Length);
         digits = digits.TrimEnd('0');
         if (power is > MaxPlainPower or <= MinPlainPower)

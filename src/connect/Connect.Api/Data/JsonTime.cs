@@ -4,7 +4,8 @@ using System.Text.Json;
 namespace Milena.Connect.Api;
 
 /// <summary>
-/// Writes dates, times of day and timestamps for <see cref="PlainJson"/>, also those that are given as their number.
+/// Writes dates, times of day and timestamps for <see cref="PlainJson"/>. A value may be a .NET date or time, or the
+/// underlying number of days or milliseconds.
 /// </summary>
 internal static class JsonTime
 {

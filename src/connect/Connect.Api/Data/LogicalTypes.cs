@@ -48,7 +48,9 @@ public static class LogicalTypes
             new Dictionary<string, string> { [Scale] = scale.ToString(CultureInfo.InvariantCulture) }),
     };
 
-    /// <summary>Whether a value is the number of a date, time or timestamp that its .NET type cannot hold.</summary>
+    /// <summary>
+    /// Whether a date, time or timestamp is held as a raw number because it is out of range for its .NET type.
+    /// </summary>
     public static bool IsWide(Schema? schema, object? value)
     {
         if (value is not (int or long))

@@ -114,22 +114,22 @@ public sealed record PlainJson
     public Action<Utf8JsonWriter, byte[]>? BytesWriter { get; init; }
 
     /// <summary>
-    /// Writes the number of a date, a time or a timestamp, where <see cref="Times"/> asks for one; null for its plain
-    /// digits.
+    /// A custom writer for the dates, times and timestamps that <see cref="Times"/> represents as numbers; null to
+    /// write ordinary JSON numbers.
     /// </summary>
     public Action<Utf8JsonWriter, long>? TimeNumberWriter { get; init; }
 
     /// <inheritdoc cref="Write(Utf8JsonWriter, Schema?, object?)"/>
-    public ReadOnlyMemory<byte> ToUtf8(Schema? schema, object? value) => ToUtf8(schema, value, 0);
+    public ReadOnlyMemory<byte> ToUtf8(Schema? schema, object? value) => ToUtf8(schema, value, depth: 0);
 
     /// <inheritdoc cref="Write(Utf8JsonWriter, Schema?, object?)"/>
     public string ToText(Schema? schema, object? value) => Encoding.UTF8.GetString(ToUtf8(schema, value).Span);
 
     /// <summary>Writes one value as JSON.</summary>
     /// <exception cref="DataException">
-    /// The value has no JSON in this form. The message names the value and what to do.
+    /// The value cannot be written as JSON with these options. The message names the value and suggests a fix.
     /// </exception>
-    public void Write(Utf8JsonWriter json, Schema? schema, object? value) => Write(json, schema, value, 0);
+    public void Write(Utf8JsonWriter json, Schema? schema, object? value) => Write(json, schema, value, depth: 0);
 
     private ReadOnlyMemory<byte> ToUtf8(Schema? schema, object? value, int depth)
     {
@@ -326,8 +326,8 @@ public sealed record PlainJson
     }
 
     /// <summary>
-    /// A key of a map as a name: its JSON without quotes around it. Bytes are their text, or Base64 if they are no
-    /// UTF-8.
+    /// Converts a map key to a property name, which is the key's JSON without the surrounding quotes. A byte array is
+    /// decoded as UTF-8, or written as Base64 if it is not valid UTF-8.
     /// </summary>
     private string FormatPropertyName(Schema? schema, object key, int depth)
     {
@@ -351,7 +351,7 @@ public sealed record PlainJson
     }
 
     /// <summary>
-    /// Whether the text has half a surrogate pair to keep, which <see cref="Utf8JsonWriter"/> would replace.
+    /// Whether the text has an unpaired surrogate that must be preserved. <see cref="Utf8JsonWriter"/> would replace it.
     /// </summary>
     private bool HasLoneSurrogateToKeep(ReadOnlySpan<char> text)
     {

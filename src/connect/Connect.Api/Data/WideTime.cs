@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Milena.Connect.Api;
 
 /// <summary>
-/// A date with a time of day in any year: Kafka's types and databases have more years than <see cref="DateTime"/>.
+/// A date and time in any year. Kafka's types and databases allow a wider range of years than <see cref="DateTime"/>.
 /// </summary>
 /// <remarks>The calendar is that of ISO 8601: Gregorian at all times, and the year 0 is 1 BC.</remarks>
 /// <param name="Ticks">Since 1970, in units of 100 nanoseconds.</param>
@@ -14,7 +14,8 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// The calendar repeats after 400 years, so <see cref="DateTime"/> can do the arithmetic for every year.
     /// </summary>
     private const int YearsPerCycle = 400;
-    private const long TicksPerCycle = 146_097 * TimeSpan.TicksPerDay;
+    private const int DaysPerCycle = 146_097;
+    private const long TicksPerCycle = DaysPerCycle * TimeSpan.TicksPerDay;
 
     // DateTime.MinValue and DateTime.MaxValue, in ticks since 1970.
     private const long FirstTicks = -719_162 * TimeSpan.TicksPerDay;
@@ -36,14 +37,14 @@ public readonly partial record struct WideTime(Int128 Ticks)
     public DateTime Clamped => new((long)Int128.Clamp(Ticks, FirstTicks, LastTicks) - FirstTicks, DateTimeKind.Utc);
 
     /// <summary>
-    /// The same day and time in the closest year that a <see cref="DateTime"/> holds and that has the same calendar.
+    /// This time, shifted by whole 400-year cycles into the range of <see cref="DateTime"/>. Only the year changes.
     /// </summary>
     public DateTime Folded => new WideTime(Ticks - ((Int128)Cycles * TicksPerCycle)).Clamped;
 
     /// <summary>The year, which may lie outside 1 to 9999.</summary>
     public long Year => Folded.Year + (Cycles * YearsPerCycle);
 
-    /// <summary>Days since 1970, rounded down. The infinite times are the limits of an int32.</summary>
+    /// <summary>Days since 1970, rounded down. The infinities map to the minimum and maximum int32.</summary>
     public int Days => IsInfinite ? int.CreateSaturating(Ticks) : checked((int)Count(TimeSpan.TicksPerDay));
 
     /// <summary>Milliseconds since 1970, rounded down.</summary>
@@ -119,7 +120,7 @@ public readonly partial record struct WideTime(Int128 Ticks)
     /// Reads ISO 8601 and PostgreSQL's form of it: <c>+20000-01-31T23:59:59.5Z</c>, <c>0044-03-15 BC</c>,
     /// <c>infinity</c>.
     /// </summary>
-    /// <param name="time">As it is written, without regard to the offset.</param>
+    /// <param name="time">The time as written in the text; the offset is not applied.</param>
     /// <param name="offset">The distance from UTC; null where the text has none.</param>
     public static bool TryParse(string text, out WideTime time, out TimeSpan? offset)
     {
@@ -141,6 +142,7 @@ public readonly partial record struct WideTime(Int128 Ticks)
             return false;
         }
 
+        // Seven fractional digits of a second give the number of ticks.
         var fraction = int.Parse(
             match.Groups["fraction"].Value.PadRight(7, '0').AsSpan(0, 7), CultureInfo.InvariantCulture);
         time = OfDate(year, month, day) + new TimeSpan(ParseGroup("hour"), ParseGroup("minute"), ParseGroup("second"))
@@ -170,7 +172,7 @@ public readonly partial record struct WideTime(Int128 Ticks)
     public object ToTimestamp() => FitsDateTime ? Clamped : Milliseconds;
 
     /// <summary>
-    /// Writes the date as ISO 8601 does, with a sign before years that need one. Infinite times are words.
+    /// Formats the date as ISO 8601, with a sign before years that need one, or as <c>infinity</c> or <c>-infinity</c>.
     /// </summary>
     /// <param name="timeFormat">A format of <see cref="DateTime"/> for what follows the date.</param>
     public string ToString(string timeFormat)

@@ -79,6 +79,8 @@ public readonly record struct ColumnType(ColumnKind Kind, int Precision = 0, int
 /// The parts of a type name such as <c>decimal(10,2) unsigned</c> or <c>timestamp(3) without time zone</c>.
 /// </summary>
 /// <param name="Name">In lower case, without the numbers in parentheses.</param>
+/// <param name="First">The first number in parentheses, such as a precision or length; null if there is none.</param>
+/// <param name="Second">The second number in parentheses, such as a scale; null if there is none.</param>
 public readonly record struct TypeName(string Name, int? First, int? Second)
 {
     /// <summary>Whether the name ends in <c>unsigned</c>.</summary>
@@ -89,7 +91,9 @@ public readonly record struct TypeName(string Name, int? First, int? Second)
     /// <summary>The first word of the name.</summary>
     public string Word => Name.Split(' ', 2)[0];
 
-    /// <summary>Splits the name of a type. Words in parentheses, and all behind them, are dropped.</summary>
+    /// <summary>
+    /// Parses a type name. If the parentheses hold no number, they are dropped together with the text after them.
+    /// </summary>
     public static TypeName Parse(string text)
     {
         text = text.ToLowerInvariant();

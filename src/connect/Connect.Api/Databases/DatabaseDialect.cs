@@ -5,9 +5,9 @@ using System.Globalization;
 namespace Milena.Connect.Api.Databases;
 
 /// <summary>
-/// Makes a relational database known to the JDBC source and sink: its ADO.NET provider, and where its SQL differs from
-/// the standard. A public class that derives from it is a plug-in. What it leaves out is taken from the provider's
-/// <see cref="DbConnection.GetSchema(string)"/>.
+/// Describes a relational database to the JDBC source and sink: its ADO.NET provider, and how its SQL differs from the
+/// standard. Every public subclass is a plug-in. Information that a subclass does not supply is taken from the
+/// provider's <see cref="DbConnection.GetSchema(string)"/>.
 /// </summary>
 public abstract class DatabaseDialect
 {
@@ -21,23 +21,25 @@ public abstract class DatabaseDialect
     public abstract DbProviderFactory Factory { get; }
 
     /// <summary>
-    /// The characters around a name. If null, those of the provider's command builder, or else double quotes.
+    /// The characters that quote an identifier. If null, the provider's command builder decides, or else double quotes
+    /// are used.
     /// </summary>
     public virtual (char Open, char Close)? Quotes => null;
 
     /// <summary>
-    /// What stands before a parameter's name, or <c>?</c> for parameters without names. If null, the provider is asked.
+    /// The prefix of parameter names, or <c>?</c> for positional parameters. If null, the provider's marker is used.
     /// </summary>
     public virtual char? ParameterMarker => null;
 
     /// <summary>
-    /// Whether the database stores names without quotes in capitals. The sink then also looks for its table under that
-    /// name.
+    /// Whether the database converts unquoted identifiers to upper case. If so, the sink also looks for its table under
+    /// the upper-case name.
     /// </summary>
     public virtual bool FoldsToCapitals => false;
 
     /// <summary>
-    /// Whether an open connection keeps other programs out. The connectors then close theirs whenever they are idle.
+    /// Whether an open connection locks the database for other programs. If so, the connectors close their connections
+    /// whenever they are idle.
     /// </summary>
     public virtual bool LocksOthersOut => false;
 
@@ -53,15 +55,16 @@ public abstract class DatabaseDialect
     public virtual string ClockSql => "SELECT LOCALTIMESTAMP";
 
     /// <summary>
-    /// The query for all tables: catalog and schema (each may be null), name, <c>TABLE</c> or <c>VIEW</c>, and 0 in the
-    /// default schema or 1 outside of it. If null, the provider's collection <c>Tables</c> is read.
+    /// The query that lists all tables. It returns the catalog, the schema (both may be null), the name, the type
+    /// (<c>TABLE</c> or <c>VIEW</c>), and 0 for a table in the default schema or 1 otherwise. If the query is null, the
+    /// provider's <c>Tables</c> collection is read instead.
     /// </summary>
     public virtual string? TablesSql => null;
 
     /// <summary>
-    /// The query for the columns of the table <c>@name</c> in <c>@schema</c>, which is null for the default schema:
-    /// name, type, and whether the column may be null, is in the primary key, counts up by itself, and gets the time of
-    /// each update. If null, the provider describes the table.
+    /// The query that lists the columns of the table <c>@name</c> in <c>@schema</c> (null for the default schema). It
+    /// returns the name, the type and four flags: nullable, part of the primary key, auto-increment, and set to the
+    /// current time by each update. If the query is null, the provider describes the table.
     /// </summary>
     public virtual string? ColumnsSql => null;
 
@@ -87,10 +90,10 @@ public abstract class DatabaseDialect
     }
 
     /// <summary>
-    /// Applies a property of the URL other than user and password. By default, those that the provider knows by the
-    /// same name.
+    /// Applies a URL property other than user and password. By default, a property is applied only if the provider has
+    /// a connection string keyword of the same name.
     /// </summary>
-    /// <returns>False if it has no meaning here. The connector's status lists such properties.</returns>
+    /// <returns>False if the property is not supported. The connector's status lists such properties.</returns>
     public virtual bool TrySetProperty(DbConnectionStringBuilder connection, string name, string value)
     {
         if (!connection.ContainsKey(name))
@@ -120,8 +123,8 @@ public abstract class DatabaseDialect
         }
     }
 
-    /// <summary>What a type holds.</summary>
-    /// <returns>Null for a type that means what standard SQL or the provider says.</returns>
+    /// <summary>Maps a database type to the kind of values that it holds.</summary>
+    /// <returns>Null to use the type's meaning in standard SQL or in the provider.</returns>
     public virtual ColumnType? Classify(TypeName type) => null;
 
     /// <summary>The type of a column that the sink creates.</summary>
@@ -130,8 +133,8 @@ public abstract class DatabaseDialect
     public virtual string? ColumnFor(ColumnType type, bool isKey) => null;
 
     /// <summary>
-    /// The expression that reads a column. Convert to text what the provider cannot read in full: numbers, and dates
-    /// and times in ISO 8601.
+    /// The SQL expression that reads a column. If the provider cannot read a type without loss, convert the column to
+    /// text: a number to its digits, and a date or time to ISO 8601.
     /// </summary>
     /// <param name="column">The name, in quotes.</param>
     public virtual string Select(string column, TypeName type) => column;
@@ -150,7 +153,9 @@ public abstract class DatabaseDialect
     /// <summary>
     /// The statement that inserts a row, or updates the row with its key. By default, the <c>MERGE</c> of standard SQL.
     /// </summary>
-    /// <param name="table">In quotes, as are the names of the columns.</param>
+    /// <param name="table">The quoted table name.</param>
+    /// <param name="keys">The quoted names of the key columns.</param>
+    /// <param name="others">The quoted names of the non-key columns.</param>
     /// <param name="values">
     /// The parameters of the keys, and then of the other columns. Use each once, and in this order.
     /// </param>
@@ -208,14 +213,14 @@ public abstract class DatabaseDialect
     }
 
     /// <summary>
-    /// Whether a later try may succeed, as after a lost connection, a deadlock or a full disk. Errors that the provider
-    /// calls transient, and those of sockets, need not be named.
+    /// Whether the error is transient, such as a lost connection, a deadlock or a full disk. An override need not cover
+    /// socket errors, or errors that the provider already marks as transient.
     /// </summary>
     public virtual bool IsPassing(DbException error) => false;
 
     /// <summary>
-    /// Whether the values of a row are known to be the cause. The sink rejects a record only then. By default, the
-    /// SQLSTATE classes 22 and 23, and 42804 for a value of another type.
+    /// Whether the error is known to be caused by a row's values. The sink rejects a record only for such errors. The
+    /// default covers the SQLSTATE classes 22 (data exception) and 23 (constraint violation), and 42804 (type mismatch).
     /// </summary>
     public virtual bool IsDataError(DbException error) => error.SqlState is ['2', '2' or '3', ..] or "42804";
 

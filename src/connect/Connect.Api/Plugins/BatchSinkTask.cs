@@ -2,20 +2,20 @@ namespace Milena.Connect.Api;
 
 /// <summary>A sink that writes records before <see cref="PutAsync"/> returns, in one request or in several.</summary>
 /// <remarks>
-/// It remembers which records are written or rejected. A retry leaves those out, and the worker commits their offsets
-/// even if the task fails. A record can be rejected only for a <see cref="DataException"/>.
+/// The task tracks which records are done, that is, written or rejected. A retry skips those records, and the worker
+/// commits their offsets even if the task fails. A record can be rejected only for a <see cref="DataException"/>.
 /// </remarks>
-/// <param name="subject">The subject under which the status says that the task waits, such as <c>database</c>.</param>
+/// <param name="subject">The key of the status message that is shown during retries, such as <c>database</c>.</param>
 public abstract class BatchSinkTask(string subject) : SinkTask
 {
     private readonly HashSet<RecordOrigin> _doneOrigins = [];
 
-    /// <summary>The records of the last request that failed, and may have been written all the same.</summary>
+    /// <summary>The records of the last failed request. The destination may have written them anyway.</summary>
     private HashSet<RecordOrigin> _interruptedOrigins = [];
     private bool _isWaiting;
 
     /// <summary>
-    /// What the worker offers. It is set before <see cref="StartAsync(ConfigValues, CancellationToken)"/>.
+    /// The worker's services. Set before <see cref="StartAsync(ConfigValues, CancellationToken)"/> is called.
     /// </summary>
     protected ISinkTaskContext Context { get; private set; } = null!;
 
@@ -51,13 +51,13 @@ public abstract class BatchSinkTask(string subject) : SinkTask
             throw new RetriableException(notice, e) { RetryAfter = e.RetryAfter };
         }
 
-        // A topic that is created again has other records at the same offsets.
+        // Forget the finished batch. If the topic were recreated, new records at the same offsets would count as done.
         _doneOrigins.Clear();
         _interruptedOrigins.Clear();
         if (_isWaiting)
         {
             _isWaiting = false;
-            Context.ReportStatus(subject, null);
+            Context.ReportStatus(subject, sentence: null);
         }
     }
 
@@ -122,7 +122,8 @@ public abstract class BatchSinkTask(string subject) : SinkTask
     protected void MarkDone(SinkRecord record) => _doneOrigins.Add(record.Origin);
 
     /// <summary>
-    /// Leaves out and counts a record because a setting of the sink asks for that, whatever <c>errors.tolerance</c> is.
+    /// Skips a record and counts it as dropped, regardless of <c>errors.tolerance</c>. Use this when one of the sink's
+    /// own settings says to skip the record.
     /// </summary>
     protected void Drop(SinkRecord record, string cause)
     {

@@ -11,7 +11,7 @@ public static class BatchSplitter
     /// <see cref="BatchRejectedException"/>: the part is halved. <see cref="DataException"/>: a single item is
     /// rejected, and a larger part fails the task. All other exceptions reach the caller.
     /// </param>
-    /// <param name="reject">Takes an item that has failed alone because of its data.</param>
+    /// <param name="reject">Called for an item that fails with a data error even when written on its own.</param>
     public static async Task WriteAsync<T>(
         IReadOnlyList<T> batch, Func<IReadOnlyList<T>, Task> write, Func<T, DataException, ValueTask> reject)
     {

@@ -27,8 +27,8 @@ public abstract class Connector : IAsyncDisposable
     public virtual IEnumerable<string> OtherKeys => [];
 
     /// <summary>
-    /// The databases that installed packages bring, the newest version of each. The worker sets it when it creates the
-    /// connector. Each enumeration shows what is installed at that time.
+    /// The newest version of each database dialect in the installed packages. The worker sets this property when it
+    /// creates the connector. Each enumeration reflects the packages installed at that time.
     /// </summary>
     public IEnumerable<DatabaseDialect> Databases { get; set; } = [];
 
@@ -38,8 +38,8 @@ public abstract class Connector : IAsyncDisposable
         ConfigValues config, CancellationToken cancellation) => new([]);
 
     /// <summary>
-    /// The files that settings name other than by <see cref="ConfigKey.IsPath"/>, such as within a URL. It must open
-    /// none.
+    /// Lists the files named by settings that are not marked with <see cref="ConfigKey.IsPath"/>, such as a path inside
+    /// a URL. An override must not open the files.
     /// </summary>
     public virtual IEnumerable<ConfigFile> FindFiles(ConfigValues config) => [];
 
@@ -98,11 +98,11 @@ public abstract class SinkConnector : Connector
     public abstract SinkTask CreateTask();
 
     /// <summary>
-    /// Where tasks with these settings keep offsets that win over those of the consumer group, such as "the table
-    /// offsets". A user that changes the connector's offsets is advised to change those too.
+    /// Describes where the tasks store their own offsets, which override the consumer group's offsets; for example,
+    /// "the table offsets". A user who changes the connector's offsets is advised to change them there too.
     /// </summary>
-    /// <param name="settings">As the user wrote them.</param>
-    /// <returns>Null if the group's offsets count.</returns>
+    /// <param name="settings">The unparsed settings.</param>
+    /// <returns>Null if the tasks use only the consumer group's offsets.</returns>
     public virtual string? FindOwnOffsets(IReadOnlyDictionary<string, string?> settings) => null;
 }
 
@@ -135,14 +135,13 @@ public interface IPluginContext
     void ReportStatus(string subject, string? sentence) => Tell(subject, sentence);
 
     /// <summary>
-    /// What <see cref="ReportStatus"/> calls, and what a context implements. Plug-ins written against 0.3.0 call this
-    /// name.
+    /// The implementation behind <see cref="ReportStatus"/>. Plug-ins written against 0.3.0 call it directly.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     void Tell(string subject, string? sentence);
 
     /// <summary>
-    /// As <see cref="ReportStatus"/>, for what keeps records from flowing while the plug-in tries again by itself.
+    /// Like <see cref="ReportStatus"/>, but for a failure that blocks records while the plug-in retries internally.
     /// After some seconds the connector is shown as retrying, and raises an alert. A <see cref="RetriableException"/>
     /// does the same without this call.
     /// </summary>
@@ -153,8 +152,8 @@ public interface IPluginContext
     void ReportFailure(string subject, string? sentence) => TellTrouble(subject, sentence);
 
     /// <summary>
-    /// What <see cref="ReportFailure"/> calls. Plug-ins and their tests written against 0.3.0 call and implement this
-    /// name.
+    /// The implementation behind <see cref="ReportFailure"/>. Plug-ins and tests written against 0.3.0 call and
+    /// implement it directly.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     void TellTrouble(string subject, string? sentence) => Tell(subject, sentence);

@@ -11,7 +11,7 @@ public abstract class SinkTask : IAsyncDisposable
         ValueTask.CompletedTask;
 
     /// <summary>Takes records. It may keep them until <see cref="FlushAsync"/>.</summary>
-    /// <param name="records">May be empty, so that time-bound work is done.</param>
+    /// <param name="records">May be empty, which gives an idle task a chance to do time-based work.</param>
     /// <exception cref="RetriableException">The same records are given again later.</exception>
     public abstract ValueTask PutAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation);
 
@@ -20,7 +20,7 @@ public abstract class SinkTask : IAsyncDisposable
 
     /// <summary>Called before offsets are committed.</summary>
     /// <param name="next">For each partition the offset after the last record that was put.</param>
-    /// <returns>The offsets to commit: no record before them is given again. A partition may be left out.</returns>
+    /// <returns>The offsets to commit. Earlier records are not delivered again. A partition may be omitted.</returns>
     public virtual async ValueTask<IReadOnlyDictionary<SinkPartition, long>> BeforeCommitAsync(
         IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation)
     {
@@ -29,9 +29,10 @@ public abstract class SinkTask : IAsyncDisposable
     }
 
     /// <summary>
-    /// Called when these partitions are taken from this task. Their offsets have been committed, unless they are lost.
+    /// Called when partitions are revoked from this task. Unless <paramref name="areLost"/> is true, their offsets have
+    /// been committed.
     /// </summary>
-    /// <param name="areLost">Another task may have them already: nothing can be committed any more.</param>
+    /// <param name="areLost">True if another task may already own the partitions, so no commit is possible.</param>
     public virtual ValueTask CloseAsync(
         IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation) =>
         ValueTask.CompletedTask;
@@ -54,8 +55,9 @@ public interface ISinkTaskContext : IPluginContext
 
     /// <summary>Makes a partition continue at this offset. For sinks that store their offsets themselves.</summary>
     /// <remarks>
-    /// The offset counts as those of <see cref="SinkRecord.Origin"/> do. That of a lost record leads to the start of
-    /// the fork.
+    /// Pass an offset in the numbering of <see cref="SinkRecord.Origin"/>, which differs from the log's numbering after
+    /// a cluster failover (see <see cref="PartitionHistory"/>). If the record at that offset was lost in the failover,
+    /// reading resumes at the point where the two clusters' logs diverged.
     /// </remarks>
     void Seek(SinkPartition partition, long offset);
 

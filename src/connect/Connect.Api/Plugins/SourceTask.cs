@@ -13,8 +13,8 @@ public abstract class SourceTask : IAsyncDisposable
     public abstract ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation);
 
     /// <summary>
-    /// Called with records that are in their topics or were dropped by a transform, in the order in which they were
-    /// read. A <see cref="SourceRecord.OfOffset"/> is reported when it is stored.
+    /// Acknowledges records that were written to their topics or dropped by a transform, in the order in which they were
+    /// read. An offset-only record (<see cref="SourceRecord.OfOffset"/>) is acknowledged once its offset is stored.
     /// </summary>
     public virtual ValueTask ArrivedAsync(IReadOnlyList<SourceRecord> records, CancellationToken cancellation) =>
         ValueTask.CompletedTask;
@@ -45,8 +45,8 @@ public interface ISourceTaskContext : IPluginContext
     bool IsPreview => false;
 
     /// <summary>
-    /// Lets the task define its transaction boundaries. Null unless the user sets
-    /// <c>transaction.boundary=connector</c>; the worker decides then.
+    /// Lets the task define its transaction boundaries if the user sets <c>transaction.boundary=connector</c>.
+    /// Otherwise this is null, and the worker chooses the boundaries.
     /// </summary>
     ISourceTransactions? Transactions => null;
 
@@ -83,9 +83,9 @@ public interface ISourceTransactions
     /// </summary>
     void Commit();
 
-    /// <summary>Asks the worker to commit the transaction behind a record.</summary>
+    /// <summary>Asks the worker to commit the transaction after the given record.</summary>
     /// <param name="last">
-    /// The last record of the transaction, as <see cref="SourceTask.PollAsync"/> gives it: the same object.
+    /// The transaction's last record. It must be the same instance that <see cref="SourceTask.PollAsync"/> returns.
     /// </param>
     void Commit(SourceRecord last);
 
@@ -97,7 +97,7 @@ public interface ISourceTransactions
 
     /// <inheritdoc cref="Abort()"/>
     /// <param name="last">
-    /// The last record of the transaction, as <see cref="SourceTask.PollAsync"/> gives it: the same object.
+    /// The transaction's last record. It must be the same instance that <see cref="SourceTask.PollAsync"/> returns.
     /// </param>
     void Abort(SourceRecord last);
 }

@@ -1,9 +1,10 @@
 namespace Milena.Connect.Api;
 
-/// <summary>What sources, sinks and transforms pass on.</summary>
+/// <summary>A record that passes through a source, transforms or a sink.</summary>
 /// <param name="Topic">Where the record goes, or came from.</param>
 /// <param name="Partition">Null lets the producer choose.</param>
-/// <param name="KeySchema">Null where none is known, and so is <paramref name="ValueSchema"/>.</param>
+/// <param name="KeySchema">Null if the key has no known schema.</param>
+/// <param name="ValueSchema">Null if the value has no known schema.</param>
 /// <param name="Timestamp">Null for the time of sending.</param>
 public abstract record ConnectRecord(
     string Topic,
@@ -17,13 +18,13 @@ public abstract record ConnectRecord(
     /// <summary>The headers in their order. A name may occur more than once.</summary>
     public IReadOnlyList<Header> Headers { get; init; } = [];
 
-    /// <summary>Marks its key as deleted.</summary>
+    /// <summary>Whether the value is null, which marks the record's key as deleted.</summary>
     public bool IsTombstone => Value is null;
 }
 
 /// <summary>A record that a source has read somewhere.</summary>
 /// <param name="SourcePartition">
-/// What it was read from, such as a file or a table: numbers, strings, booleans and null.
+/// Identifies where the record was read, such as a file or a table. Values may be numbers, strings, booleans or null.
 /// </param>
 /// <param name="SourceOffset">Where to continue after this record, once it has arrived in its topic.</param>
 public sealed record SourceRecord(
@@ -42,12 +43,13 @@ public sealed record SourceRecord(
     public bool IsOffsetAlone { get; private init; }
 
     /// <summary>
-    /// Stores an offset soon after all records before it have arrived. It counts as arrived when it is stored: then a
-    /// source may forget what comes before it.
+    /// Creates a record that carries only an offset. The worker stores the offset soon after all earlier records have
+    /// been written, and then passes this record to <see cref="SourceTask.ArrivedAsync"/>. From then on, the source may
+    /// discard the data before the offset.
     /// </summary>
     public static SourceRecord OfOffset(
         IReadOnlyDictionary<string, object?> sourcePartition, IReadOnlyDictionary<string, object?> sourceOffset) =>
-        new(sourcePartition, sourceOffset, "", null, null) { IsOffsetAlone = true };
+        new(sourcePartition, sourceOffset, Topic: "", ValueSchema: null, Value: null) { IsOffsetAlone = true };
 }
 
 /// <summary>A record of a topic, on its way into a sink.</summary>
@@ -73,14 +75,14 @@ public sealed record SinkRecord : ConnectRecord
     public PartitionHistory History { get; init; } = PartitionHistory.Unforked;
 
     /// <summary>
-    /// The offset at which a consumer finds the record, for messages. After a fork, that of <see cref="Origin"/> is
-    /// larger.
+    /// The record's offset as a consumer sees it, for use in messages. After a cluster failover, the offset in
+    /// <see cref="Origin"/> is larger than this one; see <see cref="PartitionHistory"/>.
     /// </summary>
     public long LogOffset => History.ToLogOffset(Origin.Offset);
 }
 
 /// <summary>
-/// A record's place. No other record has it, also after a fail-over: see <see cref="PartitionHistory"/>.
+/// A record's position. It is unique even across a cluster failover: see <see cref="PartitionHistory"/>.
 /// </summary>
 public readonly record struct RecordOrigin(string Topic, int Partition, long Offset);
 

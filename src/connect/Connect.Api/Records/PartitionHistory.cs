@@ -1,22 +1,25 @@
 namespace Milena.Connect.Api;
 
 /// <summary>
-/// A point at which a cluster took a partition over from a lost one, which may have had other records from there on.
+/// The point at which a partition's log diverged in a cluster failover. From this point on, the failed cluster may have
+/// had different records at the same offsets.
 /// </summary>
 /// <param name="StartOffset">The first offset in the log that the two clusters do not share.</param>
 /// <param name="Shift">What is added to the offsets from there on. A later fork has a larger shift.</param>
 public readonly record struct PartitionFork(long StartOffset, long Shift);
 
 /// <summary>
-/// Maps the offsets in a partition's log to those that sinks see. They are the same unless the partition has a fork.
+/// Maps a partition's log offsets to sink offsets, which are the offsets that sink tasks see. The two are equal unless
+/// a cluster failover has caused a <see cref="PartitionFork"/>.
 /// </summary>
 /// <remarks>
-/// After a fork, the offsets that sinks see jump beyond all that the lost cluster can have given. So they still grow,
-/// and none names two records. The worker maps every offset that it exchanges with a task: a sink that stores, compares
-/// or seeks offsets needs no code for forks.
+/// After a fork, sink offsets jump past any offset that the failed cluster can have assigned. They therefore keep
+/// increasing, and no two records share one. The worker maps every offset that it exchanges with a task, so a sink that
+/// stores, compares or seeks offsets needs no special handling for forks.
 /// </remarks>
 public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
 {
+    /// <summary>The lower bound of a fork's shift. Shifted offsets have 18 digits.</summary>
     private const long MinShift = 100_000_000_000_000_000;
 
     private readonly PartitionFork[] _forks = [.. forks];
@@ -43,8 +46,8 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
     }
 
     /// <summary>
-    /// The first offset in the log that sinks see as this one or a later one. For a lost record, that is the start of
-    /// the fork.
+    /// Returns the first log offset whose sink offset is at least <paramref name="sinkOffset"/>. For a record that was
+    /// lost in a failover, that is the fork's start offset.
     /// </summary>
     public long ToLogOffset(long sinkOffset)
     {
@@ -59,8 +62,8 @@ public sealed class PartitionHistory(IEnumerable<PartitionFork> forks)
     }
 
     /// <summary>
-    /// Whether an offset that a sink has stored was given after a fork, while this partition has none. No record
-    /// reaches it.
+    /// Whether a sink's stored offset was shifted by a fork although this partition has no fork. The partition's
+    /// records would never reach such an offset.
     /// </summary>
     public bool LacksForkOf(long sinkOffset) => _forks.Length == 0 && sinkOffset is >= MinShift and < 10 * MinShift;
 }

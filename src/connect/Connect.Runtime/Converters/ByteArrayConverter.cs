@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Bytes as they are.</summary>
+/// <summary>Passes byte arrays through unchanged.</summary>
 [Plugin("org.apache.kafka.connect.converters.ByteArrayConverter")]
 public sealed class ByteArrayConverter : PlainConverter
 {

@@ -4,12 +4,12 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Values of Connect's data model as JSON.</summary>
+/// <summary>Converts values of Connect's data model to and from JSON.</summary>
 /// <param name="isDecimalNumber">Whether decimals are written as numbers, and not as their bytes in Base64.</param>
 /// <param name="replaceNull">Whether a field's default is used in place of null.</param>
 /// <param name="isConfluent">
-/// Whether the JSON is that of Confluent's converter and not Kafka's. It has alternatives, and the entries of a map
-/// that is a list are objects.
+/// Whether to use the format of Confluent's converter instead of Kafka's. Confluent's format supports <c>oneOf</c>
+/// unions. When a map is written as an array, its entries are objects instead of two-element arrays.
 /// </param>
 internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, bool isConfluent = false)
 {
@@ -252,8 +252,8 @@ internal sealed class ConnectJsonCodec(bool isDecimalNumber, bool replaceNull, b
         JsonValueKind.Number when value.TryGetInt64(out var number) => number,
         JsonValueKind.Number =>
             throw new DataException($"The number {TruncateForMessage(value.GetRawText())} is too large for int64."),
-        JsonValueKind.Array => ReadList(null, value),
-        JsonValueKind.Object => ReadObject(null, value),
+        JsonValueKind.Array => ReadList(schema: null, value),
+        JsonValueKind.Object => ReadObject(schema: null, value),
         _ => throw new DataException($"There is no value in {value.ValueKind}."),
     };
 

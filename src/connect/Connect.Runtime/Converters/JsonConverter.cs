@@ -20,7 +20,7 @@ public sealed class JsonConverter : PlainConverter
     private const string SchemaGroup = "Schemas";
     private const string SerializationGroup = "Serialization";
 
-    /// <summary>Deeper values are refused, because each level costs stack.</summary>
+    /// <summary>Limits the nesting of values, to prevent a stack overflow.</summary>
     private const int MaxDepth = 500;
 
     /// <summary>A larger buffer is not reused, so that one large value does not hold memory.</summary>
@@ -31,15 +31,15 @@ public sealed class JsonConverter : PlainConverter
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = MaxDepth, SkipValidation = true };
 
     /// <summary>
-    /// Reused to save two objects and their buffers per value. Null while in use, because writing a value may write its
-    /// schema in a nested call.
+    /// A per-thread writer, reused to avoid allocations for each value. The field is null while the writer is in use,
+    /// so that a nested call, which writes the value's schema, creates its own writer.
     /// </summary>
     [ThreadStatic]
     private static (ArrayBufferWriter<byte> Buffer, Utf8JsonWriter Json)? _writer;
 
     private ConnectJsonCodec _codec = new(isDecimalNumber: false, replaceNull: true);
-    private BoundedCache<Schema, byte[]> _serializedSchemas = new(1);
-    private BoundedCache<string, Schema?> _parsedSchemas = new(1);
+    private BoundedCache<Schema, byte[]> _serializedSchemas = new(max: 1);
+    private BoundedCache<string, Schema?> _parsedSchemas = new(max: 1);
     private bool _withSchemas = true;
     private bool _isKey;
     private Schema? _fixedSchema;
@@ -128,7 +128,7 @@ public sealed class JsonConverter : PlainConverter
             var root = document.RootElement;
             if (!_withSchemas)
             {
-                return new SchemaAndValue(null, _codec.Read(null, root));
+                return new SchemaAndValue(Schema: null, _codec.Read(schema: null, root));
             }
 
             if (_fixedSchema is not null)

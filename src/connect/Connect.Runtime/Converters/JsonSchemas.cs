@@ -28,24 +28,24 @@ internal static class JsonSchemas
         pair => pair.Value, pair => pair.Key);
 
     /// <param name="field">The name of the field, if this is the schema of a struct's field.</param>
-    public static void Write(Utf8JsonWriter json, Schema schema, ConnectJsonCodec values, string? field = null)
+    public static void Write(Utf8JsonWriter json, Schema schema, ConnectJsonCodec codec, string? field = null)
     {
         json.WriteStartObject();
         json.WriteString("type", TypeNames[schema.Type]);
         switch (schema.Type)
         {
             case SchemaType.Array:
-                WriteNestedSchema(json, "items", schema.ValueSchema, values);
+                WriteNestedSchema(json, "items", schema.ValueSchema, codec);
                 break;
             case SchemaType.Map:
-                WriteNestedSchema(json, "keys", schema.KeySchema, values);
-                WriteNestedSchema(json, "values", schema.ValueSchema, values);
+                WriteNestedSchema(json, "keys", schema.KeySchema, codec);
+                WriteNestedSchema(json, "values", schema.ValueSchema, codec);
                 break;
             case SchemaType.Struct:
                 json.WriteStartArray("fields");
                 foreach (var member in schema.Fields)
                 {
-                    Write(json, member.Schema, values, member.Name);
+                    Write(json, member.Schema, codec, member.Name);
                 }
 
                 json.WriteEndArray();
@@ -60,7 +60,7 @@ internal static class JsonSchemas
         if (schema.Default is not null)
         {
             json.WritePropertyName("default");
-            values.Write(json, schema, schema.Default);
+            codec.Write(json, schema, schema.Default);
         }
 
         json.WriteUnlessNull("field", field);
@@ -69,7 +69,7 @@ internal static class JsonSchemas
 
     /// <returns>Null for JSON null.</returns>
     /// <exception cref="DataException">The JSON is not a schema.</exception>
-    public static Schema? Read(JsonElement json, ConnectJsonCodec values)
+    public static Schema? Read(JsonElement json, ConnectJsonCodec codec)
     {
         if (json.ValueKind == JsonValueKind.Null)
         {
@@ -103,19 +103,19 @@ internal static class JsonSchemas
                 KeySchema = ReadNestedSchema("keys", "The schema of a map has no \"keys\"."),
                 ValueSchema = ReadNestedSchema("values", "The schema of a map has no \"values\".")
             },
-            SchemaType.Struct => schema with { Fields = ReadFields(json, values) },
+            SchemaType.Struct => schema with { Fields = ReadFields(json, codec) },
             _ => schema,
         };
         if (json.TryGetProperty("default", out var defaultValue) && defaultValue.ValueKind != JsonValueKind.Null)
         {
-            return schema with { Default = values.Read(schema, defaultValue) };
+            return schema with { Default = codec.Read(schema, defaultValue) };
         }
 
         return schema;
 
         Schema ReadNestedSchema(string name, string problem)
         {
-            if (!json.TryGetProperty(name, out var nestedJson) || Read(nestedJson, values) is not { } nestedSchema)
+            if (!json.TryGetProperty(name, out var nestedJson) || Read(nestedJson, codec) is not { } nestedSchema)
             {
                 throw new DataException(problem);
             }
@@ -124,7 +124,7 @@ internal static class JsonSchemas
         }
     }
 
-    private static void WriteNestedSchema(Utf8JsonWriter json, string name, Schema? schema, ConnectJsonCodec values)
+    private static void WriteNestedSchema(Utf8JsonWriter json, string name, Schema? schema, ConnectJsonCodec codec)
     {
         json.WritePropertyName(name);
         if (schema is null)
@@ -133,11 +133,11 @@ internal static class JsonSchemas
         }
         else
         {
-            Write(json, schema, values);
+            Write(json, schema, codec);
         }
     }
 
-    private static List<Field> ReadFields(JsonElement json, ConnectJsonCodec values)
+    private static List<Field> ReadFields(JsonElement json, ConnectJsonCodec codec)
     {
         if (!json.TryGetProperty("fields", out var fields) || fields.ValueKind != JsonValueKind.Array)
         {
@@ -152,7 +152,7 @@ internal static class JsonSchemas
                 throw new DataException("A field in the schema of a struct needs its name as a text in \"field\".");
             }
 
-            result.Add(new Field(name, Read(field, values)!));
+            result.Add(new Field(name, Read(field, codec)!));
         }
 
         return result;

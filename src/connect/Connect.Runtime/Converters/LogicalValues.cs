@@ -51,8 +51,8 @@ internal static class LogicalValues
     }
 
     /// <summary>
-    /// Milliseconds since 1970, in integer arithmetic: a double has too few digits for the year 9999, which many tables
-    /// use for "still valid".
+    /// Returns the milliseconds since 1970. It uses integer arithmetic because a double loses precision near the year
+    /// 9999, which many tables use as the end date of rows that are still valid.
     /// </summary>
     public static long MillisecondsOf(DateTime moment) =>
         (moment.Ticks / TimeSpan.TicksPerMillisecond) - (DateTime.UnixEpoch.Ticks / TimeSpan.TicksPerMillisecond);

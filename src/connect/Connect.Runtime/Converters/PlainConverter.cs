@@ -3,7 +3,8 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// A converter that needs neither headers nor a server. As in Kafka, each of them can also convert header values.
+/// A converter that needs neither record headers nor a schema registry. As in Kafka, such a converter can also convert
+/// header values.
 /// </summary>
 public abstract class PlainConverter : Converter
 {

@@ -9,7 +9,7 @@ namespace Milena.Connect.Runtime;
 /// </summary>
 internal static class ValueText
 {
-    /// <exception cref="DataException">The value is of no type that schemas have.</exception>
+    /// <exception cref="DataException">The value's type is not part of Connect's data model.</exception>
     public static string Write(object? value)
     {
         var text = new StringBuilder();

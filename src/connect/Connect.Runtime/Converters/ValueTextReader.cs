@@ -11,7 +11,7 @@ namespace Milena.Connect.Runtime;
 /// </summary>
 internal sealed class ValueTextReader
 {
-    /// <summary>Deeper lists and maps stay strings, because each level costs stack.</summary>
+    /// <summary>More deeply nested lists and maps stay strings, to prevent a stack overflow.</summary>
     private const int MaxDepth = 100;
 
     /// <summary>Longer numbers stay strings, because the cost of parsing grows faster than their length.</summary>
@@ -39,7 +39,7 @@ internal sealed class ValueTextReader
         if (trimmed.Length > 0 && trimmed[0] is '[' or '{')
         {
             var reader = new ValueTextReader(trimmed);
-            if (reader.TryReadNext(0, out var collection) && reader._position == trimmed.Length)
+            if (reader.TryReadNext(depth: 0, out var collection) && reader._position == trimmed.Length)
             {
                 return collection;
             }

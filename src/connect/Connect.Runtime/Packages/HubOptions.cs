@@ -3,7 +3,7 @@ using Milena.Security;
 namespace Milena.Connect.Runtime;
 
 /// <summary>What a worker needs to share packages with the other workers of its cluster.</summary>
-/// <remarks>Not a record, so that the key is in no <see cref="object.ToString"/>.</remarks>
+/// <remarks>This is not a record, because a record's <see cref="object.ToString"/> would print the secret key.</remarks>
 public sealed class HubOptions
 {
     /// <summary>
@@ -47,8 +47,10 @@ public interface IPackageBundles
     Task DownloadAsync(string id, string? version, string bundle, CancellationToken cancellation);
 
     /// <summary>
-    /// Creates a folder with the files that this machine needs, whole or not at all. Nothing of it is loaded.
+    /// Atomically creates a folder with the files that this machine needs. No assembly is loaded.
     /// </summary>
-    /// <exception cref="Http.RejectedException">It holds no plug-in for this program, or cannot be written.</exception>
+    /// <exception cref="Http.RejectedException">
+    /// The bundle holds no compatible plug-in, or the folder cannot be written.
+    /// </exception>
     Task<ConnectorPackage> UnpackAsync(string bundle, string folder, CancellationToken cancellation);
 }

@@ -11,7 +11,7 @@ internal static class HubTopics
     {
         if (await StateTopics.FindAsync(admin, topic, cancellation) is null)
         {
-            await StateTopics.CreateAsync(admin, topic, 1, null, configs, cancellation);
+            await StateTopics.CreateAsync(admin, topic, partitions: 1, replicas: null, configs, cancellation);
         }
 
         var currentConfigs = await StateTopics.RetryWhileTopicUnknownAsync(

@@ -6,11 +6,11 @@ using Milena.Security;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Installs and removes packages for the whole cluster. The caller has checked the user's right.</summary>
-/// <remarks>A change goes on when its client leaves, because a download may take longer than a browser waits.</remarks>
+/// <summary>Installs and removes packages for the whole cluster. The caller must authorize the user first.</summary>
+/// <remarks>A change continues if the client disconnects, because a download may outlast a browser's timeout.</remarks>
 internal sealed partial class PackageChanges(SharedPackages shared, ILogger logger)
 {
-    /// <summary>With these limits, a list fits into a record.</summary>
+    // These three limits keep the package list small enough for a single record.
     private const int MaxPackages = 100;
 
     private const int MaxDescriptionLength = 1000;
@@ -22,7 +22,8 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Installs a version beside the others. One that is installed already is uploaded again, which repairs its files.
+    /// Installs a package version alongside any other versions. If the version is already installed, it is uploaded
+    /// again, which repairs its files.
     /// </summary>
     /// <param name="version">Null for the newest.</param>
     /// <exception cref="RejectedException">
@@ -30,7 +31,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     /// </exception>
     public async Task<SharedPackage> InstallAsync(string id, string? version, Principal user)
     {
-        // Wait for the follower first: it empties the scratch folder when it starts.
+        // Wait until SharedPackages has started reading the list, because it empties the scratch folder on startup.
         await RunWithTimeoutAsync(WriteTimeout, WaitForLogAsync);
         var package = await RunWithTimeoutAsync(DownloadTimeout, cancellation =>
             shared.Folder.WithScratchAsync(scratch => CopyFromFeedAsync(id, version, user, scratch, cancellation)));
@@ -40,7 +41,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     }
 
     /// <param name="version">Null for all.</param>
-    /// <param name="check">Gets the packages that would be removed, and may refuse.</param>
+    /// <param name="check">Receives the packages that would be removed, and may throw to prevent the removal.</param>
     /// <exception cref="RejectedException">There is no such package, or the cluster does not respond.</exception>
     public async Task<IReadOnlyList<SharedPackage>> RemoveAsync(
         string id, string? version, Principal user, Action<List<SharedPackage>> check)
@@ -62,17 +63,18 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         return removed;
     }
 
-    /// <returns>The packages other than this one.</returns>
+    /// <summary>Throws if the list has no room for the given package version.</summary>
+    /// <returns>The list without that package version.</returns>
     private static List<SharedPackage> RequireCapacity(IReadOnlyList<SharedPackage> packages, string id, string version)
     {
-        var others = packages.Where(package => !package.Is(id, version)).ToList();
-        if (others.Count >= MaxPackages)
+        var otherPackages = packages.Where(package => !package.Is(id, version)).ToList();
+        if (otherPackages.Count >= MaxPackages)
         {
             throw new RejectedException(
                 StatusCodes.Status409Conflict, $"A cluster has at most {MaxPackages} packages. Remove one first.");
         }
 
-        return others;
+        return otherPackages;
     }
 
     private static string? TruncateText(string? text, int length) =>
@@ -108,6 +110,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     {
         var (log, before, after) = await RunWithTimeoutAsync(WriteTimeout, async cancellation =>
         {
+            // Optimistic concurrency: the new list is valid only if it lands at the expected offset. Otherwise, retry.
             while (true)
             {
                 var log = await WaitForLogAsync(cancellation);

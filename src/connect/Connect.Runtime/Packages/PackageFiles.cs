@@ -17,7 +17,7 @@ internal sealed class PackageFiles(MilenaClient client)
     private static readonly Dictionary<string, string> Configs =
         new() { ["cleanup.policy"] = "compact", ["max.message.bytes"] = "1048588", ["segment.bytes"] = "104857600" };
 
-    /// <exception cref="ClientException">The cluster does not take it.</exception>
+    /// <exception cref="ClientException">The cluster does not accept the upload.</exception>
     public async Task<Upload> UploadAsync(string bundle, CancellationToken cancellation)
     {
         await HubTopics.PrepareAsync(client.Admin, HubOptions.FilesTopic, Configs, cancellation);
@@ -91,14 +91,14 @@ internal sealed class PackageFiles(MilenaClient client)
         }
     }
 
-    /// <summary>Lets compaction free the space of a bundle.</summary>
+    /// <summary>Writes a tombstone for each piece of a bundle, so that compaction frees the space.</summary>
     public async Task DeleteAsync(Upload upload, CancellationToken cancellation)
     {
         await HubTopics.PrepareAsync(client.Admin, HubOptions.FilesTopic, Configs, cancellation);
         await using var producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
         await Task.WhenAll(
             Enumerable.Range(0, upload.Pieces)
-                .Select(piece => SendPieceAsync(producer, $"{upload.Id}/{piece}", null, cancellation)));
+                .Select(piece => SendPieceAsync(producer, $"{upload.Id}/{piece}", value: null, cancellation)));
     }
 
     /// <summary>
@@ -119,11 +119,11 @@ internal sealed class PackageFiles(MilenaClient client)
 
     private static async Task<long> GetEndOffsetAsync(
         Consumer<string, byte[]> consumer, CancellationToken cancellation) =>
-        (await consumer.QueryOffsetsAsync([Partition], OffsetQuery.End, false, cancellation))[Partition];
+        (await consumer.QueryOffsetsAsync([Partition], OffsetQuery.End, readCommitted: false, cancellation))[Partition];
 
     private static async Task SendPieceAsync(
         Producer producer, string key, byte[]? value, CancellationToken cancellation) =>
         await producer.SendAsync(
-            HubOptions.FilesTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0,
+            HubOptions.FilesTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers: null, partition: 0,
             cancellation: cancellation);
 }

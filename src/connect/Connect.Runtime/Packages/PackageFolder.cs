@@ -5,8 +5,8 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The folder with this node's copy of the list, and with a folder for each package in it.</summary>
-/// <remarks>With the copy, a node keeps its plug-ins when the topic is deleted or the key is changed.</remarks>
+/// <summary>Stores this node's copy of the cluster's package list, and a subfolder for each package.</summary>
+/// <remarks>The copy lets a node keep its plug-ins if the list topic is deleted or the signing key changes.</remarks>
 internal sealed class PackageFolder(HubOptions options, PackageFiles files)
 {
     /// <summary>The catalog skips folders whose names start with a dot.</summary>
@@ -18,7 +18,7 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
         Path.Combine(options.Folder, FileNames.AvoidDevice(package.FolderName));
 
     /// <summary>
-    /// Reads the copy of the list, and deletes what a killed node has left unfinished. Call it before all else.
+    /// Deletes the scratch files that a crash left behind, and reads the local package list. Call this method first.
     /// </summary>
     public IReadOnlyList<SharedPackage> Open()
     {
@@ -76,7 +76,7 @@ internal sealed class PackageFolder(HubOptions options, PackageFiles files)
         {
             try
             {
-                // One rename, so that the catalog finds no folder half deleted.
+                // Move the folder away atomically, so that the catalog never sees it half deleted.
                 Directory.Move(folder, Path.Combine(scratch, Path.GetFileName(folder)));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)

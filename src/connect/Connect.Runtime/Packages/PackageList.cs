@@ -4,7 +4,8 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>All packages that are installed for the cluster. Each change writes the whole list.</summary>
 /// <param name="Offset">
-/// The offset that its writer expected it to get. Readers ignore it at any other. -1 if there is no list.
+/// The offset at which the writer expected this list to be stored. Readers ignore the list if it is stored at a
+/// different offset. -1 if there is no list.
 /// </param>
 /// <param name="Previous">The offset of the list that it replaces.</param>
 internal sealed record PackageList(long Offset, long Previous, IReadOnlyList<SharedPackage> Packages)
@@ -27,7 +28,7 @@ internal sealed record SharedPackage(
     Upload Upload)
 {
     /// <summary>
-    /// The name has the hash in it, because .NET would not read other assemblies from a path that it has loaded before.
+    /// The name includes the content hash, because .NET does not reload changed assemblies from a path it has loaded.
     /// </summary>
     [JsonIgnore]
     public string FolderName => $"{Id}.{Version}-{Upload.Sha256[..12]}";
@@ -39,10 +40,10 @@ internal sealed record SharedPackage(
 }
 
 /// <summary>
-/// Where a bundle is in the topic of files. Its pieces have the keys <c>ID/0</c>, <c>ID/1</c> and so on.
+/// A bundle's location in the files topic. Its pieces have the keys <c>ID/0</c>, <c>ID/1</c> and so on.
 /// </summary>
-/// <param name="From">No piece has a lower offset.</param>
-/// <param name="To">All pieces have lower offsets.</param>
+/// <param name="From">The inclusive lower bound of the pieces' offsets.</param>
+/// <param name="To">The exclusive upper bound of the pieces' offsets.</param>
 internal sealed record Upload(string Id, int Pieces, long From, long To, string Sha256);
 
 /// <summary>A node's result of installing the packages of a list.</summary>

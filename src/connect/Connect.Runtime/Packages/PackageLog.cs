@@ -8,7 +8,7 @@ using Milena.Model;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Reads and writes the topic with the list of packages, until an error or the end of the topic. Thread-safe.
+/// Reads and writes the package list topic. Reading stops on an error, or when the topic is deleted. Thread-safe.
 /// </summary>
 /// <remarks>
 /// Write access to the topic must not be enough to install code, so each value is signed:
@@ -25,7 +25,7 @@ internal sealed class PackageLog : IAsyncDisposable
     private const string ReportKey = "report";
     private const int SignatureLength = 2 * HMACSHA256.HashSizeInBytes;
 
-    /// <summary>Not compacted: a writer without the key could otherwise erase the list.</summary>
+    /// <summary>The topic is not compacted, or a client without the signing key could overwrite the list.</summary>
     private static readonly Dictionary<string, string> Configs =
         new() { ["cleanup.policy"] = "delete", ["retention.ms"] = "-1", ["retention.bytes"] = "-1" };
 
@@ -40,7 +40,7 @@ internal sealed class PackageLog : IAsyncDisposable
         ImmutableSortedDictionary<int, NodeReport>.Empty;
     private volatile bool _hasForeignList;
 
-    private PackageLog(MilenaClient client, Guid topicId, string key, Action moved)
+    private PackageLog(MilenaClient client, Guid topicId, string key, Action onRecordsRead)
     {
         _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
         _topicId = topicId;
@@ -48,9 +48,9 @@ internal sealed class PackageLog : IAsyncDisposable
         var following = new FollowOptions<string>(HubOptions.ListTopic, ApplyRecord)
         {
             IsOrdered = true,
-            Moved = _ => moved(),
+            Moved = _ => onRecordsRead(),
         };
-        _follower = new TopicFollower<string>(client, following, topicId, 1);
+        _follower = new TopicFollower<string>(client, following, topicId, partitions: 1);
     }
 
     /// <summary>The newest list that is read so far; null for none.</summary>
@@ -59,7 +59,7 @@ internal sealed class PackageLog : IAsyncDisposable
     /// <summary>The newest report of each node.</summary>
     public ImmutableSortedDictionary<int, NodeReport> Reports => _reports;
 
-    /// <summary>Whether <see cref="List"/> is followed by one with a wrong signature.</summary>
+    /// <summary>Whether a list with an invalid signature was written after <see cref="List"/>.</summary>
     public bool HasForeignList => _hasForeignList;
 
     /// <inheritdoc cref="TopicFollower{TKey}.Ended"/>
@@ -76,7 +76,7 @@ internal sealed class PackageLog : IAsyncDisposable
 
     /// <summary>Completes when all that was written before the call is read.</summary>
     /// <param name="pastOpenTransactions">
-    /// As in <see cref="TopicFollower{TKey}.GetEndOffsetsAsync"/>. A writer needs it to know its offset.
+    /// See <see cref="TopicFollower{TKey}.GetEndOffsetsAsync"/>. A writer passes true to predict its record's offset.
     /// </param>
     /// <returns>The offset up to which it has read.</returns>
     public async Task<long> CatchUpAsync(bool pastOpenTransactions, CancellationToken cancellation)
@@ -87,7 +87,7 @@ internal sealed class PackageLog : IAsyncDisposable
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
-            // The follower itself would go on waiting for records.
+            // The topic was deleted. Stop the follower, which would otherwise keep waiting for records.
             _follower.End(e);
             throw;
         }
@@ -98,7 +98,7 @@ internal sealed class PackageLog : IAsyncDisposable
     }
 
     /// <returns>False if another record has taken the list's offset.</returns>
-    /// <exception cref="ClientException">It is not known whether the list counts.</exception>
+    /// <exception cref="ClientException">The list may or may not have taken effect.</exception>
     public async Task<bool> TryWriteAsync(PackageList list, CancellationToken cancellation)
     {
         var offset = await SendSignedAsync(ListKey, list, cancellation);
@@ -125,7 +125,7 @@ internal sealed class PackageLog : IAsyncDisposable
         var json = JsonSerializer.SerializeToUtf8Bytes(content, Json);
         byte[] value = [.. ComputeSignature(key, json), .. json];
         var delivery = await _producer.SendAsync(
-            HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), null, 0,
+            HubOptions.ListTopic, key, value, Serdes.For<string>(), Serdes.For<byte[]>(), headers: null, partition: 0,
             cancellation: cancellation);
         return delivery.Offset;
     }

@@ -8,7 +8,7 @@ namespace Milena.Connect.Runtime;
 /// <summary>
 /// Follows the cluster's list of packages, makes this node's folder match it, and reports the result. Thread-safe.
 /// </summary>
-/// <param name="plugins">The worker's catalog. It is not asked while the list is empty.</param>
+/// <param name="plugins">Returns the worker's catalog. It is not called while the package list is empty.</param>
 internal sealed partial class SharedPackages(
     MilenaClient client, HubOptions options, Func<PluginCatalog> plugins, ILogger logger) : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ internal sealed partial class SharedPackages(
     private static readonly TimeSpan MinRetryPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxRetryPause = TimeSpan.FromMinutes(10);
 
-    /// <summary>How soon a deleted topic is noticed at the latest.</summary>
+    /// <summary>How often an idle node checks whether the list topic has been deleted.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -29,7 +29,7 @@ internal sealed partial class SharedPackages(
     private volatile IReadOnlyList<SharedPackage>? _localPackages;
     private volatile string? _failure;
 
-    /// <summary>Called when this node has got a package that it lacked.</summary>
+    /// <summary>Raised when this node has installed a new package.</summary>
     public event Action? Added;
 
     public HubOptions Options => options;
@@ -38,7 +38,7 @@ internal sealed partial class SharedPackages(
 
     public PackageFolder Folder => field ??= new(options, Files);
 
-    /// <summary>Completes when this node has first tried to get all packages.</summary>
+    /// <summary>Completes after this node's first attempt to install all packages.</summary>
     public Task Ready => _ready.Task;
 
     /// <summary>Null while the topic is not read.</summary>
@@ -46,10 +46,10 @@ internal sealed partial class SharedPackages(
 
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>The list in force: that of the topic, or else this node's copy.</summary>
+    /// <summary>The effective package list: the topic's list if there is one, otherwise the local copy.</summary>
     public PackageList List => ListOf(_log);
 
-    /// <summary>Why this node may differ from the others; null if nothing is known.</summary>
+    /// <summary>Why this node's packages may differ from other nodes'; null if no problem is known.</summary>
     public string? Problem
     {
         get
@@ -90,7 +90,7 @@ internal sealed partial class SharedPackages(
             await PackageLog.OpenAsync(client, options.Key, () => _logAdvanced.Writer.TryWrite(true), Stopping);
         try
         {
-            // Older lists must not be applied: they have packages that were removed since.
+            // Catch up before applying anything, because older lists contain packages that have since been removed.
             await log.CatchUpAsync(pastOpenTransactions: false, Stopping);
             _log = log;
             PackageList? appliedList = null;

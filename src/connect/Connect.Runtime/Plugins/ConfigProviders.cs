@@ -3,9 +3,9 @@ using Milena.Wire;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Puts secrets into the settings of connectors, by the <see cref="SecretProviders"/> of the worker.</summary>
+/// <summary>Resolves secret references in connector settings with the worker's <see cref="SecretProviders"/>.</summary>
 /// <remarks>
-/// These are not the node's providers. Otherwise any user of the REST interface could read the node's secrets.
+/// The worker's providers are separate from the node's, so that users of the REST API cannot read the node's secrets.
 /// </remarks>
 internal sealed class ConfigProviders
 {
@@ -13,9 +13,9 @@ internal sealed class ConfigProviders
 
     /// <param name="warn">Receives a sentence about each file that is not in Unicode.</param>
     /// <exception cref="ConfigException">A provider's class is unknown.</exception>
-    public ConfigProviders(IReadOnlyDictionary<string, string?> worker, Action<string> warn) =>
+    public ConfigProviders(IReadOnlyDictionary<string, string?> workerSettings, Action<string> warn) =>
         _providers = TranslateFormatErrors(
-            () => new SecretProviders(name => worker.GetValueOrDefault(name), warn) { KeepsBackslashes = true });
+            () => new SecretProviders(name => workerSettings.GetValueOrDefault(name), warn) { KeepsBackslashes = true });
 
     /// <summary>
     /// The settings with the secrets that they refer to. References to unknown providers stay as they are.

@@ -77,8 +77,8 @@ public sealed record Plugin(PluginKind Kind, string ClassName, IReadOnlyList<str
             ?? assembly.GetName().Version?.ToString(3) ?? "0";
 
     /// <summary>
-    /// As Kafka's worker does: <c>org.example.FileSourceConnector</c> is also <c>FileSourceConnector</c> and
-    /// <c>FileSource</c>.
+    /// Returns a name and its short forms. As in Kafka, <c>org.example.FileSourceConnector</c> can also be written as
+    /// <c>FileSourceConnector</c> or <c>FileSource</c>.
     /// </summary>
     private static IEnumerable<string> WithShortForms(string name)
     {

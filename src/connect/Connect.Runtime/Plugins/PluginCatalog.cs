@@ -52,7 +52,7 @@ public sealed partial class PluginCatalog
     public IReadOnlyList<PluginFolder> Folders => ScanFolders(force: true).Folders;
 
     /// <param name="version">
-    /// As <c>connector.plugin.version</c> has it: a version, a range, or null for the newest.
+    /// A version or range in the syntax of <c>connector.plugin.version</c>, or null for the newest.
     /// </param>
     /// <returns>The newest version that is allowed; null for none.</returns>
     /// <exception cref="ConfigException">The version cannot be read.</exception>
@@ -95,7 +95,7 @@ public sealed partial class PluginCatalog
     /// Creates the error for a plug-in that was not found: there is no such class, or not in this version.
     /// </summary>
     /// <param name="noClass">
-    /// The start of the message for an unknown class. The nearest and the available names are appended.
+    /// The start of the message for an unknown class. A spelling suggestion and the available names are appended.
     /// </param>
     internal ConfigException CreateNotFoundError(
         string name, string? version, IReadOnlyList<PluginKind> kinds, string noClass)
@@ -138,7 +138,8 @@ public sealed partial class PluginCatalog
     private Plugin WithDatabases(Plugin plugin) => plugin with { Databases = CreateDatabases() };
 
     /// <exception cref="ConfigException">
-    /// A dialect cannot be created. It is thrown last, so that the other dialects can still be used.
+    /// A dialect cannot be created. The exception is thrown at the end of the enumeration, so that the other dialects
+    /// can still be used.
     /// </exception>
     private IEnumerable<DatabaseDialect> CreateDatabases()
     {

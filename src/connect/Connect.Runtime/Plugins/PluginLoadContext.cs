@@ -9,11 +9,11 @@ namespace Milena.Connect.Runtime;
 /// <summary>
 /// Loads what one plug-in needs from its own folder, so that plug-ins may need different versions of the same package.
 /// </summary>
-/// <param name="main">
+/// <param name="mainAssemblyPath">
 /// The assembly that holds the plug-in. Its <c>.deps.json</c> file, if there is one, locates the other assemblies.
 /// </param>
-internal sealed class PluginLoadContext(string main)
-    : AssemblyLoadContext(Path.GetFileName(Path.GetDirectoryName(main)))
+internal sealed class PluginLoadContext(string mainAssemblyPath)
+    : AssemblyLoadContext(Path.GetFileName(Path.GetDirectoryName(mainAssemblyPath)))
 {
     /// <summary>Plug-in and worker exchange objects from these assemblies, so both must see the same types.</summary>
     private static readonly Assembly[] SharedAssemblies = [typeof(Connector).Assembly, typeof(ILogger).Assembly];
@@ -22,8 +22,8 @@ internal sealed class PluginLoadContext(string main)
         ["System.", "Microsoft.Win32.", "Microsoft.Extensions.", "Microsoft.AspNetCore."];
     private static readonly Dictionary<string, string> FrameworkPaths = FindFrameworkPaths();
 
-    private readonly string _folder = Path.GetDirectoryName(main)!;
-    private readonly AssemblyDependencyResolver _resolver = new(main);
+    private readonly string _folder = Path.GetDirectoryName(mainAssemblyPath)!;
+    private readonly AssemblyDependencyResolver _resolver = new(mainAssemblyPath);
 
     /// <summary>The worker's assembly that replaces a plug-in's own copy; null if the assembly is not shared.</summary>
     public static Assembly? FindShared(string? name) =>
@@ -67,8 +67,8 @@ internal sealed class PluginLoadContext(string main)
     }
 
     /// <summary>
-    /// Packages for older frameworks bring assemblies that are now part of the framework. The newer one wins, as in
-    /// every .NET program.
+    /// Whether the framework has the assembly in at least the plug-in's version. Packages for older frameworks ship
+    /// assemblies that are now part of .NET; as in any .NET program, the newer copy is used.
     /// </summary>
     private static bool IsInFramework(string name, string pluginCopy) =>
         FindFrameworkVersion(name) is { } version && version >= AssemblyName.GetAssemblyName(pluginCopy).Version;

@@ -59,13 +59,14 @@ internal sealed partial class PluginVersions
         Allow(plugin.Version) || (plugin.IsBuiltIn && ReleasedBuiltInVersions.Any(Allow));
 
     /// <summary>
-    /// The highest rank wins. A new version of the program must not displace an installed plug-in that has won before.
+    /// The version used to choose among copies of a plug-in; the highest wins. Built-in plug-ins always rank as their
+    /// first version, so that upgrading the program does not displace an installed plug-in.
     /// </summary>
     public static NuGetVersion RankOf(Plugin plugin) => Of(plugin.IsBuiltIn ? FirstBuiltInVersion : plugin.Version);
 
     /// <summary>Parses a version for comparisons. An invalid version sorts before all others.</summary>
     public static NuGetVersion Of(string version) =>
-        NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, "0");
+        NuGetVersion.TryParse(version, out var parsed) ? parsed : new NuGetVersion(0, 0, 0, releaseLabel: "0");
 
     private bool Allow(string version) => _ranges.Count == 0 || _ranges.Exists(range => range.Satisfies(Of(version)));
 
@@ -83,6 +84,7 @@ internal sealed partial class PluginVersions
     private static ConfigException CreateSyntaxError(string text) =>
         new($"'{text}' is no version of a plug-in, such as 1.2.0, and no range of them, such as [1.2,2.0).");
 
+    /// <summary>Matches comma-separated ranges, each in brackets or parentheses: <c>(,1.0],[1.2,)</c>.</summary>
     [GeneratedRegex(@"^(?<range>[\[(][^\[\]()]*[\])])(?:\s*,\s*(?<range>[\[(][^\[\]()]*[\])]))*$")]
     private static partial Regex Ranges();
 }

@@ -47,8 +47,8 @@ public sealed class ConnectorPreview : IAsyncDisposable
     /// gives to connectors.
     /// </summary>
     /// <inheritdoc cref="ConnectorPreview(string, PluginCatalog, Action{string}, ILoggerFactory)"/>
-    internal ConnectorPreview(string json, WorkerDependencies worker, Action<string> tell)
-        : this(json, worker.Plugins, worker.WorkerSettings, worker.Resolve, tell, worker.Logs)
+    internal ConnectorPreview(string json, WorkerDependencies worker, Action<string> report)
+        : this(json, worker.Plugins, worker.WorkerSettings, worker.Resolve, report, worker.Logs)
     {
         _dependencies = _dependencies with { Folders = worker.Folders, FindStored = worker.FindStored };
     }
@@ -56,18 +56,18 @@ public sealed class ConnectorPreview : IAsyncDisposable
     private ConnectorPreview(
         string json,
         PluginCatalog plugins,
-        IReadOnlyDictionary<string, string?> worker,
+        IReadOnlyDictionary<string, string?> workerSettings,
         Func<IReadOnlyDictionary<string, string?>, IReadOnlyDictionary<string, string?>> resolve,
-        Action<string> tell,
+        Action<string> report,
         ILoggerFactory logs)
     {
-        _report = note => tell(Hide(note));
+        _report = note => report(Hide(note));
         _dependencies = new WorkerDependencies(
             MilenaClient.Connect(new NoCluster(), "preview:9092"),
             new PreviewSchemas(),
             plugins,
             new NoOffsets(),
-            worker,
+            workerSettings,
             resolve,
             (_, _, subject, sentence) => ReportNote(subject, sentence),
             (_, _) => { },
@@ -76,7 +76,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
         (_name, _unresolvedSettings) = ParseConfiguration(json);
         _settings = _dependencies.Resolve(_unresolvedSettings);
         _dependencies.Secrets.Set(
-            new JobId(_name, null), new ConnectorSecrets(_unresolvedSettings, _dependencies).CreateRedactor());
+            new JobId(_name, Task: null), new ConnectorSecrets(_unresolvedSettings, _dependencies).CreateRedactor());
         _plugin = ConnectorSettings.GetConnectorPlugin(_name, _settings, plugins);
     }
 
@@ -99,11 +99,11 @@ public sealed class ConnectorPreview : IAsyncDisposable
     /// </summary>
     public long DroppedRecords => _dropped.Total;
 
-    /// <summary>A text, such as the message of the connector's error, without the connector's secrets.</summary>
-    public string Hide(string text) => _dependencies.Secrets.Of(new JobId(_name, null)).Hide(text);
+    /// <summary>Redacts the connector's secrets from a text, such as an error message.</summary>
+    public string Hide(string text) => _dependencies.Secrets.Of(new JobId(_name, Task: null)).Hide(text);
 
     /// <summary>Checks all settings as a worker does. Warnings become notes.</summary>
-    /// <returns>What is wrong; empty where nothing is.</returns>
+    /// <returns>The error messages; empty if the settings are valid.</returns>
     public async Task<IReadOnlyList<string>> FindProblemsAsync(CancellationToken cancellation)
     {
         try
@@ -155,7 +155,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
         int count, TimeSpan timeout, [EnumeratorCancellation] CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        // A task continues only when its record was taken, so that the source is not read further than it is shown.
+        // A capacity of one makes the tasks wait for the caller, so that they do not read far ahead of what is shown.
         var records = Channel.CreateBounded<PreviewRecord>(1);
         var running = ServiceThreads.Run(() => RunConnectorAsync(records.Writer, ending.Token), CancellationToken.None);
         try
@@ -269,7 +269,7 @@ public sealed class ConnectorPreview : IAsyncDisposable
     {
         if (sentence is not null)
         {
-            // A message about a place in a file begins with the file's name already.
+            // Do not repeat the subject. A message about a position in a file already starts with the file name.
             var isNamed = sentence.StartsWith(subject, StringComparison.Ordinal)
                 && sentence[subject.Length..] is [',' or ':' or ' ', ..];
             _report(isNamed ? sentence : $"{subject}: {sentence}");

@@ -8,7 +8,7 @@ namespace Milena.Connect.Runtime;
 /// <summary>
 /// The context of the plug-ins in a preview. It has no offsets, so every source starts from the beginning.
 /// </summary>
-internal sealed class PreviewContext(string name, WorkerDependencies parts, DropCounter dropped)
+internal sealed class PreviewContext(string name, WorkerDependencies dependencies, DropCounter dropped)
     : IConnectorContext, ISourceTaskContext, IDisposable
 {
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -18,13 +18,13 @@ internal sealed class PreviewContext(string name, WorkerDependencies parts, Drop
 
     public bool IsPreview => true;
 
-    public ILogger Logger { get; } = parts.Secrets.CreateRedactingLogger(
-        new JobId(name, null), parts.Logs.CreateLogger($"Milena.Connect.{name}"));
+    public ILogger Logger { get; } = dependencies.Secrets.CreateRedactingLogger(
+        new JobId(name, null), dependencies.Logs.CreateLogger($"Milena.Connect.{name}"));
 
     /// <summary>Faults when the connector reports a failure; never completes otherwise.</summary>
     public Task Failed => _failed.Task;
 
-    public void Tell(string subject, string? sentence) => parts.Tell(name, null, subject, sentence);
+    public void Tell(string subject, string? sentence) => dependencies.Tell(name, null, subject, sentence);
 
     public void ReportDropped(string position, string cause, long count = 1) =>
         dropped.AddDropped(new DropCause(cause, Position: position), count);
@@ -35,7 +35,7 @@ internal sealed class PreviewContext(string name, WorkerDependencies parts, Drop
 
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
         IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
-        parts.Offsets.FindAsync(name, partition, cancellation);
+        dependencies.Offsets.FindAsync(name, partition, cancellation);
 
     public IAvroReader CreateAvroReader(string schema) => new AvroReader(schema);
 

@@ -46,18 +46,18 @@ public sealed record PreviewRecord(
         return Encoding.UTF8.GetString(line.ToArray());
     }
 
-    /// <param name="place">Updated with the converter that is working on the record.</param>
+    /// <param name="processing">Updated with the converter that is working on the record.</param>
     internal static async Task<PreviewRecord> ConvertAsync(
-        ConnectRecord record, RecordConverters converters, ProcessingContext place, CancellationToken cancellation)
+        ConnectRecord record, RecordConverters converters, ProcessingContext processing, CancellationToken cancellation)
     {
-        place.Set(ErrorStage.HeaderConverter, converters.HeaderClass);
+        processing.Set(ErrorStage.HeaderConverter, converters.HeaderClass);
         var headers = record.Headers.Select(
             header => KeyValuePair.Create(header.Name, converters.Header.Write(record.Topic, header))).ToList();
-        place.Set(ErrorStage.KeyConverter, converters.KeyClass);
+        processing.Set(ErrorStage.KeyConverter, converters.KeyClass);
         var key = await converters.Key.WriteAsync(
             record.Topic, headers, new SchemaAndValue(record.KeySchema, record.Key), cancellation);
         var keyText = await FormatPayloadAsync(converters.Key, record.Topic, headers, key, cancellation);
-        place.Set(ErrorStage.ValueConverter, converters.ValueClass);
+        processing.Set(ErrorStage.ValueConverter, converters.ValueClass);
         var value = await converters.Value.WriteAsync(
             record.Topic, headers, new SchemaAndValue(record.ValueSchema, record.Value), cancellation);
         var valueText = await FormatPayloadAsync(converters.Value, record.Topic, headers, value, cancellation);

@@ -4,33 +4,33 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Runtime;
 
 /// <summary>One task of a source whose records are shown and not sent.</summary>
-/// <param name="connector">The settings of the connector.</param>
-/// <param name="own">The settings of this task, which override the connector's.</param>
+/// <param name="connectorSettings">The settings of the connector.</param>
+/// <param name="taskSettings">The settings of this task, which override the connector's.</param>
 internal sealed class PreviewTask(
     Plugin plugin,
-    IReadOnlyDictionary<string, string?> connector,
-    IReadOnlyDictionary<string, string?> own,
+    IReadOnlyDictionary<string, string?> connectorSettings,
+    IReadOnlyDictionary<string, string?> taskSettings,
     PreviewContext context,
-    WorkerDependencies parts)
+    WorkerDependencies dependencies)
 {
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, string?> _settings =
-        connector.Concat(own).GroupBy(pair => pair.Key).ToDictionary(group => group.Key, group => group.Last().Value);
+        connectorSettings.Concat(taskSettings).GroupBy(pair => pair.Key).ToDictionary(group => group.Key, group => group.Last().Value);
 
     /// <exception cref="Exception">The task has failed or was stopped.</exception>
-    public async Task RunAsync(ChannelWriter<PreviewRecord> records, CancellationToken ending)
+    public async Task RunAsync(ChannelWriter<PreviewRecord> records, CancellationToken cancellation)
     {
         await using var source = plugin.Create<SourceConnector>();
-        using var converters = new RecordConverters(parts.Plugins, parts.Schemas, _settings, parts.WorkerSettings);
-        using var transforms = new TransformChain(parts.Plugins, _settings);
+        using var converters = new RecordConverters(dependencies.Plugins, dependencies.Schemas, _settings, dependencies.WorkerSettings);
+        using var transforms = new TransformChain(dependencies.Plugins, _settings);
         var isTolerant = ConnectorSettings.Common.Parse(_settings).GetString(ConnectorSettings.Tolerance)
             .Equals("all", StringComparison.OrdinalIgnoreCase);
         await using var task = source.CreateTask();
-        await task.StartAsync(context, source.Config.Parse(_settings), ending);
+        await task.StartAsync(context, source.Config.Parse(_settings), cancellation);
         while (true)
         {
-            var batch = await PollWithRetryAsync(task, ending);
+            var batch = await PollWithRetryAsync(task, cancellation);
             foreach (var record in batch.Where(record => !record.IsOffsetAlone))
             {
                 var processing = new ProcessingContext();
@@ -42,9 +42,9 @@ internal sealed class PreviewTask(
                         continue;
                     }
 
-                    previewRecord = await PreviewRecord.ConvertAsync(transformed, converters, processing, ending);
+                    previewRecord = await PreviewRecord.ConvertAsync(transformed, converters, processing, cancellation);
                 }
-                catch (Exception e) when (!ending.IsCancellationRequested)
+                catch (Exception e) when (!cancellation.IsCancellationRequested)
                 {
                     var failure = $"A record of {record.Topic} fails at the stage {processing.Stage}, in {processing.ClassName}: {e.Message}";
                     if (!isTolerant
@@ -59,25 +59,25 @@ internal sealed class PreviewTask(
                     continue;
                 }
 
-                await records.WriteAsync(previewRecord, ending);
+                await records.WriteAsync(previewRecord, cancellation);
             }
         }
     }
 
-    private async Task<IReadOnlyList<SourceRecord>> PollWithRetryAsync(SourceTask task, CancellationToken ending)
+    private async Task<IReadOnlyList<SourceRecord>> PollWithRetryAsync(SourceTask task, CancellationToken cancellation)
     {
         while (true)
         {
-            ending.ThrowIfCancellationRequested();
+            cancellation.ThrowIfCancellationRequested();
             try
             {
-                return await task.PollAsync(ending) ?? [];
+                return await task.PollAsync(cancellation) ?? [];
             }
             catch (RetriableException e)
             {
                 context.Tell("tries again", e.Message);
                 var pauseTicks = Math.Clamp(e.RetryAfter.Ticks, RetryBackoff.Ticks, TimeSpan.TicksPerDay);
-                await Task.Delay(TimeSpan.FromTicks(pauseTicks), parts.Time, ending);
+                await Task.Delay(TimeSpan.FromTicks(pauseTicks), dependencies.Time, cancellation);
             }
         }
     }

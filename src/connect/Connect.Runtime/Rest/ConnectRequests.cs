@@ -8,11 +8,11 @@ namespace Milena.Connect.Runtime.Rest;
 /// <summary>
 /// What all endpoints share: the worker, the connector named in the path, and settings parsed from JSON.
 /// </summary>
-internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> worker)
+internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> waitForWorker)
 {
     /// <summary>
-    /// How long a request that shows connectors waits for the worker's topics while their states are unconfirmed
-    /// anyway.
+    /// How long a read request waits for the worker to catch up with its topics while the cluster cannot confirm which
+    /// workers are alive. The wait is short because the response marks the states as unconfirmed in any case.
     /// </summary>
     private static readonly TimeSpan UnconfirmedTimeout = TimeSpan.FromSeconds(2);
 
@@ -23,7 +23,10 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     /// <inheritdoc cref="GetWorkerAsync(HttpContext)"/>
     public Task<Worker> WorkerAsync(CancellationToken cancellation) => CatchUpAsync(mayBeStale: false, cancellation);
 
-    /// <summary>True for reads of connectors and plug-ins, except for offsets, which mirrors copy.</summary>
+    /// <summary>
+    /// True for reads of connectors and plug-ins. Offsets are excluded, because a mirror copies them to another cluster
+    /// and needs current values.
+    /// </summary>
     private static bool AllowsStaleState(HttpRequest request)
     {
         if (!HttpMethods.IsGet(request.Method))
@@ -41,7 +44,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     {
         try
         {
-            var openWorker = await worker(cancellation);
+            var openWorker = await waitForWorker(cancellation);
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             if (mayBeStale && openWorker.FindUnconfirmed() is not null)
             {
@@ -68,9 +71,9 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> work
     }
 
     /// <param name="unknown">
-    /// Creates the message that Kafka's worker gives on this path for an unknown connector.
+    /// Creates the 404 message from the connector's name, for endpoints where Kafka's worker has a specific message.
     /// </param>
-    /// <exception cref="RejectedException">There is no connector of the path's name.</exception>
+    /// <exception cref="RejectedException">The connector named in the path does not exist.</exception>
     public async Task<(Worker Worker, ConnectorConfig Connector)> GetConnectorAsync(
         HttpContext context, Func<string, string>? unknown = null)
     {

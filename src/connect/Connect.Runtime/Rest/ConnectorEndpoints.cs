@@ -6,7 +6,7 @@ using Milena.Http;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>Connectors and their settings.</summary>
+/// <summary>The REST endpoints that create, read, update and delete connectors.</summary>
 internal sealed class ConnectorEndpoints(ConnectRequests requests)
 {
     /// <summary>The Kafka release whose REST interface is implemented. Tools check this version.</summary>
@@ -90,7 +90,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         await RespondWithConnectorAsync(context, stored);
     }
 
-    /// <param name="body">As that of <c>POST /connectors</c>.</param>
+    /// <param name="body">A request body of <c>POST /connectors</c>.</param>
     /// <exception cref="RejectedException">The connector exists, or its settings are wrong.</exception>
     public async Task<Stored> CreateAsync(JsonElement body, CancellationToken cancellation)
     {
@@ -187,6 +187,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         var (worker, connector) = await requests.GetConnectorAsync(context);
         await worker.Store.WriteConfigsAsync(
             [
+                // Null values are tombstones.
                 ConfigReplay.CreateConnectorRecord(connector.Name, null),
                 ConfigReplay.CreateTargetRecord(connector.Name, null),
             ],
@@ -213,7 +214,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     }
 
     /// <summary>
-    /// A task's settings with those that Kafka's worker adds. They are not stored, because tasks here do not need them.
+    /// Returns a task's settings, plus the settings that Kafka's worker would add. The added settings are only shown
+    /// and never stored, because Milena's tasks do not need them.
     /// </summary>
     private static Dictionary<string, string?> BuildTaskSettings(Worker worker, ConnectorConfig connector, int index)
     {
@@ -273,7 +275,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             context.Response.Headers.Location =
                 $"{context.Request.Scheme}://{context.Request.Host}/connectors/{Uri.EscapeDataString(connector.Name)}";
 
-            // A new connector divides its work after this response.
+            // Report no tasks, because a new connector creates them asynchronously.
             connector = connector with { Tasks = [] };
         }
 
@@ -301,6 +303,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         bool mayExist,
         CancellationToken cancellation)
     {
+        // Start over whenever a concurrent request changes the connector between the read and the write.
         while (true)
         {
             var worker = await requests.WorkerAsync(cancellation);
@@ -366,8 +369,8 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             var isCreationAtKnownOffset = old is null && offset >= 0;
             if (isCreationAtKnownOffset && written.AsCreated is { } first && first.Version != offset)
             {
-                // Another worker has created the connector at the same time and confirmed that to its user. Restore its
-                // configuration.
+                // Another worker created the connector concurrently, wrote first, and reported success to its user.
+                // This request has overwritten that configuration, so restore it.
                 await worker.Store.WriteConfigsAsync(
                     [
                         ConfigReplay.CreateTargetRecord(name, first.Target),
@@ -385,7 +388,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         }
     }
 
-    /// <summary>A connector as a request has left it.</summary>
+    /// <summary>The result of creating or updating a connector.</summary>
     public sealed record Stored(
         Worker Worker, ConnectorConfig Connector, bool IsNew, IReadOnlyList<ConfigProblem> Warnings);
 }

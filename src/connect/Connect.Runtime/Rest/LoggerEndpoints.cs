@@ -29,8 +29,8 @@ internal sealed class LoggerEndpoints(ConnectRequests requests, LogLevels levels
     }
 
     /// <summary>
-    /// Sets a level; with <c>scope=cluster</c> on all workers. That response has no body, because this worker does not
-    /// know the loggers of the others.
+    /// Sets a logger's level on this worker, and responds with the affected loggers. With <c>scope=cluster</c>, sets it
+    /// on all workers and responds without a body, because this worker does not know the other workers' loggers.
     /// </summary>
     public async Task SetAsync(HttpContext context)
     {

@@ -4,18 +4,19 @@ using Milena.Http;
 namespace Milena.Connect.Runtime.Rest;
 
 /// <summary>
-/// Keeps a connector that a mirror has copied from running on both clusters, and the mirror from changing one that runs
-/// here.
+/// Enforces the ownership of connectors that a mirror copies from another cluster. A copy must not run while its
+/// original does, and the mirror must not change a connector that belongs to this cluster.
 /// </summary>
 /// <remarks>
-/// The mirror marks its copy with a setting, whose value begins with <c>ready:</c> once the original has stopped.
+/// The mirror marks a copy with the <see cref="Token"/> setting. Once the original has stopped, the mirror releases the
+/// copy by setting a value that begins with <c>ready:</c>.
 /// </remarks>
 internal static class MirroredConnectors
 {
     public const string Token = "milena.mirror.token";
 
-    /// <summary>Makes a copy this cluster's own, before it is started or a user changes its offsets.</summary>
-    /// <exception cref="RejectedException">The mirror has not released it.</exception>
+    /// <summary>Removes the mirror's token from a copy, before the copy starts or a user changes its offsets.</summary>
+    /// <exception cref="RejectedException">The mirror has not released the copy.</exception>
     public static async Task TakeOwnershipAsync(
         Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
@@ -40,7 +41,7 @@ internal static class MirroredConnectors
     /// Checks who owns a connector before its offsets change. A mirror's request has <c>mirror=true</c>.
     /// </summary>
     /// <exception cref="RejectedException">
-    /// A mirror asks for one of this cluster's connectors, or a user for a copy that the mirror has not released.
+    /// A mirror tries to change a connector that this cluster owns, or a user tries to change an unreleased copy.
     /// </exception>
     public static Task PrepareOffsetChangeAsync(HttpContext context, Worker worker, ConnectorConfig connector)
     {

@@ -19,14 +19,17 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private const string Offset = "kafka_offset";
 
     /// <summary>
-    /// The prefix of keys that connectors add to offsets in Kafka's form. They are not shown, because they would not
-    /// match a position that a user sets.
+    /// The prefix of the extra keys that Milena's connectors add to Kafka-compatible offsets. Responses omit these
+    /// keys, because their values would be wrong if a user edited the position and sent the offset back.
     /// </summary>
     private const string HiddenKeyPrefix = "milena_";
 
     private static readonly TimeSpan TaskStopTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Shorter than the timeouts of callers, which get the offsets so far if a task does not end.</summary>
+    /// <summary>
+    /// How long a read waits for stopping tasks to commit. It is shorter than clients' timeouts, so that a client still
+    /// gets the current offsets if a task hangs.
+    /// </summary>
     private static readonly TimeSpan LastCommitTimeout = TimeSpan.FromSeconds(20);
 
     public async Task GetAsync(HttpContext context)
@@ -154,7 +157,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         }
     }
 
-    /// <returns>False if the connector still has tasks after the limit, or has been resumed with them.</returns>
+    /// <returns>False if the time limit passes, or the connector is resumed, before all tasks have stopped.</returns>
     private static async Task<bool> TryWaitForTasksAsync(
         Worker worker, ConnectorConfig connector, TimeSpan limit, CancellationToken cancellation)
     {

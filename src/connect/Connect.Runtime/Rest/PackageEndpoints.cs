@@ -103,7 +103,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     /// <summary>
     /// Whether a connector with these settings cannot start without the plug-ins that are being removed.
     /// </summary>
-    internal static bool Needs(IReadOnlyDictionary<string, string?> settings, List<Plugin> going, List<Plugin> staying)
+    internal static bool Needs(IReadOnlyDictionary<string, string?> settings, List<Plugin> removedPlugins, List<Plugin> remainingPlugins)
     {
         foreach (var (setting, value) in settings)
         {
@@ -114,14 +114,14 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
 
             var className = value.Trim();
             var versions = settings.GetValueOrDefault(versionSetting);
-            if (HasPlugin(going, className, versions) && !HasPlugin(staying, className, versions))
+            if (HasPlugin(removedPlugins, className, versions) && !HasPlugin(remainingPlugins, className, versions))
             {
                 return true;
             }
         }
 
         var url = settings.GetValueOrDefault("connection.url")?.Trim();
-        return url is not null && HasDialectFor(going, url) && !HasDialectFor(staying, url);
+        return url is not null && HasDialectFor(removedPlugins, url) && !HasDialectFor(remainingPlugins, url);
     }
 
     private static IEnumerable<Plugin> FindPackagePlugins(
@@ -164,7 +164,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     };
 
     /// <summary>
-    /// No access rule grants this right, because users with Alter on the cluster can write rules for themselves.
+    /// Requires the user to be in the node's list of installers. An ACL cannot grant this permission, because any user
+    /// with Alter on the cluster could create that ACL.
     /// </summary>
     private Principal RequireInstaller(HttpContext context)
     {
@@ -179,6 +180,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
 
         if (context.Caller() is { Audit: { } audit } caller)
         {
+            // Record the denied request in the audit log.
             audit.Add(
                 new AuditEvent.Decision(
                     audit.Now, caller.Request.Method, user, caller.Host, Operation.Alter, Resource.Cluster, false)
@@ -193,7 +195,8 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     }
 
     /// <summary>
-    /// Refuses if a connector needs a class or a database that only these packages have in a version that it allows.
+    /// Throws if removing the packages would leave a connector without an allowed version of a plug-in class, or
+    /// without its database dialect.
     /// </summary>
     private static void RequireUnused(Worker worker, List<SharedPackage> packages)
     {
@@ -232,7 +235,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         }
         catch (ConfigException)
         {
-            // The version is a reference to a secret, or is wrong.
+            // The version is a secret reference or is invalid, so match by name only.
             return plugins.Exists(plugin => plugin.Names.Contains(name));
         }
     }

@@ -6,10 +6,11 @@ using Milena.Security;
 namespace Milena.Connect.Runtime.Rest;
 
 /// <summary>
-/// The settings of connectors as a client sees them. Secrets are shown only to a client that may also change them.
+/// Redacts the secrets in connector settings, unless the client has permission to change the settings.
 /// </summary>
 /// <remarks>
-/// Mirrors, <c>milena apply</c> and Kafka's tools copy and compare settings, so such a client needs the real ones.
+/// Clients with that permission need the real values: mirrors, <c>milena apply</c> and Kafka's tools copy and compare
+/// settings.
 /// </remarks>
 internal sealed class RedactedSettings(HttpContext context, Worker worker)
 {
@@ -18,16 +19,16 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
     /// <summary>Puts the stored secrets back into settings that a client has read with placeholders.</summary>
     /// <param name="old">Null for a new connector.</param>
     /// <exception cref="RejectedException">A placeholder stands for a secret that is not stored.</exception>
-    public static void Restore(Dictionary<string, string?> settings, ConnectorConfig? old, WorkerDependencies parts)
+    public static void Restore(Dictionary<string, string?> settings, ConnectorConfig? old, WorkerDependencies dependencies)
     {
         foreach (var (name, placeholder) in settings.Where(setting => Redactor.IsPlaceholder(setting.Value)).ToList())
         {
-            var takesSecret = new ConnectorSecrets(settings, parts).IsSecret(name, placeholder);
+            var takesSecret = new ConnectorSecrets(settings, dependencies).IsSecret(name, placeholder);
             if (old?.Settings.GetValueOrDefault(name) is { } stored)
             {
                 var standsForStoredValue = takesSecret
                     || stored == placeholder
-                    || new ConnectorSecrets(old.Settings, parts).IsSecret(name, stored);
+                    || new ConnectorSecrets(old.Settings, dependencies).IsSecret(name, stored);
                 if (standsForStoredValue)
                 {
                     settings[name] = stored;
@@ -44,7 +45,7 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
     }
 
     /// <param name="connector">The connector's settings.</param>
-    /// <param name="task">The settings of one of its tasks, to show these instead.</param>
+    /// <param name="task">A task's settings. If given, they are returned instead of the connector's.</param>
     public IReadOnlyDictionary<string, string?> Of(
         IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?>? task = null)
     {
@@ -69,7 +70,7 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
     }
 
     /// <summary>
-    /// Whether a setting may mean a placeholder as text for records, as the replacement of MaskField does.
+    /// Whether the placeholder text can be the setting's real value, such as the replacement text of MaskField.
     /// </summary>
     private static bool AcceptsLiteralPlaceholder(string name) =>
         name.StartsWith("transforms.", StringComparison.Ordinal)

@@ -43,8 +43,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     }
 
     /// <summary>
-    /// Fences a source's earlier tasks. Workers do this themselves when the work is divided again; a repeated request
-    /// changes nothing.
+    /// Fences the producers of a source's previous tasks. Workers do this automatically when the tasks are
+    /// reconfigured. The request is idempotent.
     /// </summary>
     public async Task FenceAsync(HttpContext context)
     {
@@ -64,8 +64,8 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     }
 
     /// <summary>
-    /// Without parameters, only the connector is restarted and the response has no body, as in Kafka versions without
-    /// these parameters.
+    /// Restarts a connector. Without <c>includeTasks</c> or <c>onlyFailed</c>, the tasks are not restarted and the
+    /// response has no body, as in the Kafka versions that predate these parameters.
     /// </summary>
     public async Task RestartAsync(HttpContext context)
     {
@@ -158,7 +158,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         json.WriteStartObject();
         json.WriteString("name", connector.Name);
         json.WritePropertyName("connector");
-        WriteStatus(json, null, MapStatus(statuses.Find(connector.Name, null), change), unconfirmed);
+        WriteStatus(json, task: null, MapStatus(statuses.Find(connector.Name, task: null), change), unconfirmed);
         json.WriteStartArray("tasks");
         var taskChange = changeTasks ? change : null;
         for (var index = 0; index < connector.ListedTaskCount; index++)
@@ -176,6 +176,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     private static PluginStatus? MapStatus(PluginStatus? status, Func<PluginStatus, PluginStatus>? change) =>
         status is null || change is null ? status : change(status);
 
+    /// <returns>Why the cluster cannot confirm that the connector is still running; null if it can.</returns>
     private static string? FindUnconfirmed(Worker worker, ConnectorConfig connector)
     {
         var isSink = ConnectRequests.GetConnectorType(worker, connector.Settings) == "sink";

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Rest;
 
-/// <summary>Checks each transform and predicate of a connector, also a predicate that no transform uses.</summary>
+/// <summary>Validates a connector's steps, that is, its transforms and predicates, including unused predicates.</summary>
 internal static class StepValidation
 {
     // The positions of the two settings that every step's results begin with.

@@ -46,35 +46,35 @@ internal static class Validation
 
     /// <exception cref="RejectedException">The settings name an unknown connector.</exception>
     public static async Task<(IReadOnlyList<ConfigResult> Results, IReadOnlyList<ConfigProblem> Warnings)> CheckAsync(
-        WorkerDependencies parts, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
+        WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {
         try
         {
-            var resolved = parts.Resolve(settings);
+            var resolved = dependencies.Resolve(settings);
             var plugin = ConnectorSettings.GetConnectorPlugin(
-                resolved.GetValueOrDefault(ConnectorSettings.Name) ?? "", resolved, parts.Plugins);
+                resolved.GetValueOrDefault(ConnectorSettings.Name) ?? "", resolved, dependencies.Plugins);
             await using var connector = plugin.Create<Connector>();
-            var results = ValidateEachSetting(connector, plugin, resolved, parts);
+            var results = ValidateEachSetting(connector, plugin, resolved, dependencies);
 
-            // Errors of a single setting come first. Checks across settings would only repeat them, and are skipped for
-            // these settings.
+            // Ignore cross-setting problems of a setting that is already invalid by itself, because they would only
+            // repeat its error.
             var invalidSettings = results.Where(result => result.Errors.Count > 0)
                 .Select(result => result.Key.Name)
                 .ToHashSet();
-            var problems = RunnerSettings.FindProblems(plugin.Kind, resolved, parts)
+            var problems = RunnerSettings.FindProblems(plugin.Kind, resolved, dependencies)
                 .Where(problem => !invalidSettings.Any(name => IsSameOrNested(name, problem.Name)))
                 .ToList();
-            if (parts.Folders is { } folders)
+            if (dependencies.Folders is { } folders)
             {
                 problems.AddRange(
-                    folders.FindProblems(connector, resolved, name => IsStored(name, settings, plugin, parts)));
+                    folders.FindProblems(connector, resolved, name => IsStored(name, settings, plugin, dependencies)));
             }
 
             if (connector is SourceConnector source
                 && connector.Config.Validate(resolved).All(result => result.Errors.Count == 0))
             {
                 problems.AddRange(
-                    ExactlyOnce.FindProblems(source, resolved, parts.WorkerSettings)
+                    ExactlyOnce.FindProblems(source, resolved, dependencies.WorkerSettings)
                         .Where(problem => !invalidSettings.Contains(problem.Name)));
             }
 
@@ -84,9 +84,9 @@ internal static class Validation
             }
 
             problems.ForEach(problem => AddError(results, problem, resolved));
-            var warnings = ConnectorKeys.Check(connector, resolved, parts.Plugins, parts.WorkerSettings)
+            var warnings = ConnectorKeys.Check(connector, resolved, dependencies.Plugins, dependencies.WorkerSettings)
                 .Where(warning => !problems.Exists(error => error.Name == warning.Name));
-            var redactor = new ConnectorSecrets(settings, parts).CreateRedactor();
+            var redactor = new ConnectorSecrets(settings, dependencies).CreateRedactor();
             return ([.. results.Select(result => WithoutSecrets(result, settings, resolved, redactor))], [.. warnings]);
         }
         catch (ConfigException e)
@@ -96,8 +96,7 @@ internal static class Validation
     }
 
     /// <summary>
-    /// Adds the member <c>warnings</c> to a response. Kafka's worker has none, so it is left out where it would be
-    /// empty.
+    /// Adds a <c>warnings</c> array to a response. Kafka's responses have no such property, so it is omitted if empty.
     /// </summary>
     public static void WriteWarnings(Utf8JsonWriter json, IReadOnlyList<ConfigProblem> warnings)
     {
@@ -119,18 +118,18 @@ internal static class Validation
     }
 
     private static List<ConfigResult> ValidateEachSetting(
-        Connector connector, Plugin plugin, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+        Connector connector, Plugin plugin, IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies)
     {
         List<ConfigResult> results =
         [
-            .. ConnectorSettings.Common.Validate(settings).Select(result => WithChoices(result, plugin, parts)),
+            .. ConnectorSettings.Common.Validate(settings).Select(result => WithChoices(result, plugin, dependencies)),
             .. RunnerSettings.Of(plugin.Kind).Validate(settings),
-            .. StepValidation.Of(settings, parts.Plugins),
+            .. StepValidation.Of(settings, dependencies.Plugins),
             .. connector.Config.Validate(settings),
         ];
         var validatedNames = results.ConvertAll(result => result.Key.Name);
         results.AddRange(
-            ValidateConverters(settings, parts.Plugins).ExceptBy(validatedNames, result => result.Key.Name));
+            ValidateConverters(settings, dependencies.Plugins).ExceptBy(validatedNames, result => result.Key.Name));
         return results;
     }
 
@@ -159,19 +158,19 @@ internal static class Validation
     }
 
     /// <summary>
-    /// Whether the stored connector has a setting's value. Its class counts too, or a sink could write where a source
-    /// has read.
+    /// Whether the stored connector already has the same value for a setting, and the same class. Without the class
+    /// check, a user could turn a source into a sink and write to a path that the source only read.
     /// </summary>
     private static bool IsStored(
-        string setting, IReadOnlyDictionary<string, string?> settings, Plugin plugin, WorkerDependencies parts)
+        string setting, IReadOnlyDictionary<string, string?> settings, Plugin plugin, WorkerDependencies dependencies)
     {
-        var stored = parts.FindStored(settings.GetValueOrDefault(ConnectorSettings.Name) ?? "")?.Settings;
+        var stored = dependencies.FindStored(settings.GetValueOrDefault(ConnectorSettings.Name) ?? "")?.Settings;
         if (stored is null || stored.GetValueOrDefault(setting) != settings.GetValueOrDefault(setting))
         {
             return false;
         }
 
-        var storedPlugin = parts.Plugins.FindConnector(stored.GetValueOrDefault(ConnectorSettings.Class) ?? "");
+        var storedPlugin = dependencies.Plugins.FindConnector(stored.GetValueOrDefault(ConnectorSettings.Class) ?? "");
         return storedPlugin?.ClassName == plugin.ClassName;
     }
 
@@ -192,14 +191,14 @@ internal static class Validation
     }
 
     /// <summary>Adds the defaults and choices that only the worker knows, for use in forms.</summary>
-    private static ConfigResult WithChoices(ConfigResult result, Plugin connector, WorkerDependencies parts)
+    private static ConfigResult WithChoices(ConfigResult result, Plugin connector, WorkerDependencies dependencies)
     {
         var (defaultValue, choices) = result.Key.Name switch
         {
             ConnectorSettings.KeyConverter or ConnectorSettings.ValueConverter =>
-                (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.Converter)),
+                (dependencies.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.Converter)),
             ConnectorSettings.HeaderConverter =>
-                (parts.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.HeaderConverter)),
+                (dependencies.WorkerSettings.GetValueOrDefault(result.Key.Name), ListClassNames(PluginKind.HeaderConverter)),
             ConnectorSettings.PluginVersion => (connector.Version, [connector.Version]),
             _ => (result.Key.Default, result.Recommended),
         };
@@ -212,7 +211,7 @@ internal static class Validation
 
         IReadOnlyList<string> ListClassNames(PluginKind kind) =>
             [
-                .. parts.Plugins.All.Where(plugin => plugin.Kind == kind)
+                .. dependencies.Plugins.All.Where(plugin => plugin.Kind == kind)
                     .Select(plugin => plugin.ClassName)
                     .Order(StringComparer.Ordinal),
             ];
@@ -241,7 +240,7 @@ internal static class Validation
             }
             catch (ConfigException)
             {
-                // The converter cannot be created. RunnerSettings.FindProblems reports that at its class.
+                // The converter cannot be created. RunnerSettings.FindProblems reports that on the class setting.
                 return [];
             }
         }

@@ -32,7 +32,7 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
         return remaining < max ? remaining : max;
     }
 
-    /// <summary>The call has succeeded, or is no longer needed.</summary>
+    /// <summary>Clears the failure state after the call has succeeded or is no longer needed.</summary>
     public void ResetFailures()
     {
         if (IsFailing)

@@ -22,8 +22,8 @@ internal static class ClientSettings
     private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// A connector cannot override these: it would go to another cluster, or have other rights, than its configuration
-    /// says.
+    /// The settings that select a cluster or an identity. Connectors always use their worker's, so an override is
+    /// rejected: ignoring it would run the connector with a different cluster or permissions than it specifies.
     /// </summary>
     private static readonly HashSet<string> IdentityKeys =
         ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
@@ -54,13 +54,13 @@ internal static class ClientSettings
 
     /// <summary>The options of the client under a task's producer or consumer.</summary>
     /// <param name="prefix"><see cref="ProducerPrefix"/> or <see cref="ConsumerPrefix"/>.</param>
-    /// <param name="usual">The options of the worker's own client.</param>
+    /// <param name="defaults">The options of the worker's own client.</param>
     /// <exception cref="ConfigException">A value is wrong, or the connector names another cluster or login.</exception>
     public static ClientOptions ReadClientOptions(
         string prefix,
         IReadOnlyDictionary<string, string?> connector,
         IReadOnlyDictionary<string, string?> worker,
-        ClientOptions usual)
+        ClientOptions defaults)
     {
         foreach (var (name, value) in connector.Under(prefix))
         {
@@ -72,7 +72,7 @@ internal static class ClientSettings
         }
 
         var workerPrefix = prefix == ProducerPrefix ? WorkersProducer : WorkersConsumer;
-        var workerOptions = ApplySettings(worker, workerPrefix, OfClient, usual);
+        var workerOptions = ApplySettings(worker, workerPrefix, OfClient, defaults);
         return ApplySettings(connector, prefix, OfClient, workerOptions);
     }
 

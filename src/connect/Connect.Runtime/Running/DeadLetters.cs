@@ -26,8 +26,8 @@ internal sealed class DeadLetters : IAsyncDisposable
     private bool _topicExists;
 
     /// <summary>
-    /// The original of each record, because a sink may reject a record long after it got it. An entry is collected with
-    /// its record.
+    /// Maps each converted record to the raw record that it came from, because a sink may reject a record long after
+    /// receiving it. An entry is garbage-collected with its converted record.
     /// </summary>
     private readonly ConditionalWeakTable<SinkRecord, ConsumedRecord<byte[], byte[]>> _originals = [];
 

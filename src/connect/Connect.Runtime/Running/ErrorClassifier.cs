@@ -19,7 +19,7 @@ internal static class ErrorClassifier
         { Cause: DataException } => true,
         { Stage: ErrorStage.Produce } => failure.Cause is ClientException { Code: var code } && IsRecordError(code),
 
-        // A sink that rejects a record has judged the error, and may use any type for it.
+        // A sink that rejects a record has already blamed the record, and may use any exception type to say so.
         { Stage: ErrorStage.Put } => !Causes.Any(failure.Cause, IsSystemError),
         _ => Causes.Any(failure.Cause, IsValueError) && !Causes.Any(failure.Cause, IsSystemError),
     };
@@ -29,7 +29,7 @@ internal static class ErrorClassifier
             or ErrorCode.InvalidTimestamp
         or ErrorCode.InvalidTopicException;
 
-    /// <summary>What code throws when it meets a value that it cannot parse, or does not expect.</summary>
+    /// <summary>Whether the exception is typical of a malformed or unexpected value.</summary>
     private static bool IsValueError(Exception error) => error switch
     {
         DataException or FormatException or JsonException or InvalidDataException or EndOfStreamException => true,
@@ -47,7 +47,8 @@ internal static class ErrorClassifier
         TimeoutException or OperationCanceledException or DbException { IsTransient: true } => true,
         TypeLoadException or TypeInitializationException => true,
 
-        // With these statuses, a server rejects the content of the request.
+        // Bad Request, Conflict, Content Too Large and Unprocessable Content blame the request's data. Any other
+        // status is a system error.
         HttpRequestException http => (int?)http.StatusCode is not (400 or 409 or 413 or 422),
         _ => false,
     };

@@ -44,7 +44,7 @@ internal sealed partial class ErrorPolicy
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
-    /// The limit of the pause that a plug-in asks for, which may come from a service with a wrong clock.
+    /// Caps the retry delay that a plug-in requests, because the delay may come from a service with a wrong clock.
     /// </summary>
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromDays(1);
 
@@ -70,7 +70,7 @@ internal sealed partial class ErrorPolicy
     /// <summary>Whether bad records are skipped.</summary>
     public bool IsTolerant { get; }
 
-    /// <summary>Whether the record is skipped. No setting skips a record that is not known to be the cause.</summary>
+    /// <summary>Whether to skip the record: errors are tolerated, and the record is known to be the cause.</summary>
     public bool Tolerates(RecordFailure failure) => IsTolerant && ErrorClassifier.IsRecordError(failure);
 
     /// <summary>The time before a failed call is repeated.</summary>
@@ -106,7 +106,7 @@ internal sealed partial class ErrorPolicy
             {
                 var result = await work(record, processing);
                 ClearFailure(attempt);
-                return new Attempt<T>(result, null);
+                return new Attempt<T>(result, Failure: null);
             }
             catch (RetriableException e) when (CanRetry(ref firstFailureAt))
             {

@@ -10,9 +10,9 @@ namespace Milena.Connect.Runtime;
 /// source offsets.
 /// </summary>
 /// <remarks>
-/// A run first takes over its transactional id. That aborts what an earlier run left open, and the source continues
-/// from the offsets of the last commit. Any failure ends the run, because the next run can read what was committed even
-/// if this one never got the response.
+/// On startup, the task takes over its transactional ID. That aborts any transaction that an earlier instance left
+/// open, and the source resumes from the last committed offsets. Any failure ends the task: even if a commit's response
+/// was lost, the restarted task can read which offsets were committed.
 /// </remarks>
 internal sealed class ExactlyOnceRunner : SourceRunner
 {
@@ -142,11 +142,11 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     /// <summary>Waits without an open transaction until the task is resumed.</summary>
     private async Task PauseAsync(CancellationToken stopping)
     {
-        // End the transaction before pausing: it would time out, and block consumers until then.
+        // End the transaction before pausing. Otherwise it would block consumers until it timed out.
         await EndOpenTransactionAsync();
 
-        // The plug-in will continue after the records whose transaction it has not ended. So abort them now, and send
-        // them again after the pause.
+        // If the plug-in defines the boundaries, some records may still be uncommitted. The plug-in will not return
+        // them again, so abort the transaction now and resend them after the pause.
         var recordsToResend = _uncommittedRecords;
         if (recordsToResend.Count > 0)
         {
@@ -284,7 +284,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             }
 
             await _transaction.CommitAsync(Abandoned);
-            // Wait for the previous copy first, so that an older offset cannot overwrite a newer one.
+            // Copy the offsets to the workers' shared offsets topic in the background. Wait for the previous copy
+            // first, so that an older offset cannot overwrite a newer one.
             await _offsetCopy;
             _offsetCopy = Offsets.CopyAsync(Setup.Connector, offsets, Abandoned);
         }
@@ -294,7 +295,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             throw;
         }
 
-        // After the commit, so that a slow one leaves the next transaction its whole interval.
+        // Start the interval after the commit, so that a slow commit does not shorten the next transaction.
         _intervalStart = Setup.Parts.Time.GetTimestamp();
         ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
         _transaction = null;

@@ -7,12 +7,12 @@ internal static class JavaNames
 {
     public const string SinkTask = "org.apache.kafka.connect.sink.SinkTask";
 
-    /// <param name="given">The name used in the configuration, possibly without its package.</param>
-    public static string Of(Plugin plugin, string given)
+    /// <param name="configuredName">The name used in the configuration, possibly without its package.</param>
+    public static string Of(Plugin plugin, string configuredName)
     {
         var fullNames = plugin.Names.Where(name => name.Contains('.', StringComparison.Ordinal));
         var match = fullNames.FirstOrDefault(
-            name => name == given || name.EndsWith($".{given}", StringComparison.Ordinal));
+            name => name == configuredName || name.EndsWith($".{configuredName}", StringComparison.Ordinal));
         return match ?? plugin.ClassName;
     }
 
@@ -21,10 +21,10 @@ internal static class JavaNames
     /// <c>FileStreamSinkTask</c>.
     /// </summary>
     /// <inheritdoc cref="Of(Plugin, string)"/>
-    public static string TaskOf(Plugin connector, string given)
+    public static string TaskOf(Plugin connector, string configuredName)
     {
         const string Suffix = "Connector";
-        var name = Of(connector, given);
+        var name = Of(connector, configuredName);
         if (name.EndsWith(Suffix, StringComparison.Ordinal))
         {
             name = name[..^Suffix.Length];

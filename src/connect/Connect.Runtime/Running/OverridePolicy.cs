@@ -37,7 +37,7 @@ internal sealed class OverridePolicy
         var name = className[(className.LastIndexOf('.') + 1)..].Replace(ClassSuffix, "", StringComparison.Ordinal);
         return name switch
         {
-            All => new OverridePolicy(name, null),
+            All => new OverridePolicy(name, allowed: null),
             "None" => new OverridePolicy(name, []),
             "Principal" => new OverridePolicy(name, PrincipalKeys),
             "Allowlist" => new OverridePolicy(name, [.. worker.ListOf(ListSetting)]),

@@ -1,6 +1,6 @@
 namespace Milena.Connect.Runtime;
 
-/// <summary>Where a paused task waits. Thread-safe.</summary>
+/// <summary>A gate that is closed while a task is paused; the task waits for it to open. Thread-safe.</summary>
 internal sealed class PauseGate
 {
     private readonly Lock _lock = new();

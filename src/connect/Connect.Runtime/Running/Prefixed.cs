@@ -2,6 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime;
 
+/// <summary>Helpers for settings that share a prefix, such as those of a converter or transform.</summary>
 internal static class Prefixed
 {
     /// <summary>Starts a plug-in whose settings the user writes with a prefix.</summary>
@@ -26,8 +27,8 @@ internal static class Prefixed
     extension(IReadOnlyDictionary<string, string?> settings)
     {
         /// <summary>
-        /// The settings that start with the prefix, with the prefix removed: <c>value.converter.</c> gives
-        /// <c>schemas.enable</c>.
+        /// Returns the settings that start with the prefix, with the prefix removed. For example, under
+        /// <c>value.converter.</c>, the key <c>value.converter.schemas.enable</c> becomes <c>schemas.enable</c>.
         /// </summary>
         public Dictionary<string, string?> Under(string prefix) =>
             settings.Where(

@@ -64,7 +64,7 @@ internal sealed class RecordConverters : IDisposable
     /// </summary>
     public static (string Class, IReadOnlyDictionary<string, string?> Settings) Find(
         string name,
-        string otherwise,
+        string defaultClass,
         IReadOnlyDictionary<string, string?> connector,
         IReadOnlyDictionary<string, string?> worker)
     {
@@ -80,7 +80,7 @@ internal sealed class RecordConverters : IDisposable
             settings[setting] = value;
         }
 
-        return (worker.GetValueOrDefault(name) ?? otherwise, settings);
+        return (worker.GetValueOrDefault(name) ?? defaultClass, settings);
     }
 
     public void Dispose()

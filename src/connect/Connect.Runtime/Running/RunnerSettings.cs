@@ -73,20 +73,20 @@ internal static class RunnerSettings
     /// </summary>
     /// <returns>For each problem, the setting at fault and the reason.</returns>
     public static IEnumerable<ConfigProblem> FindProblems(
-        PluginKind kind, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+        PluginKind kind, IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies)
     {
         var isSink = kind == PluginKind.Sink;
-        var kindChecks = isSink ? CreateSinkChecks(settings, parts) : CreateSourceChecks(settings, parts);
+        var kindChecks = isSink ? CreateSinkChecks(settings, dependencies) : CreateSourceChecks(settings, dependencies);
         List<SettingCheck> checks =
         [
-            CreateConverterCheck(ConnectorSettings.KeyConverter, settings, parts),
-            CreateConverterCheck(ConnectorSettings.ValueConverter, settings, parts),
-            CreateConverterCheck(ConnectorSettings.HeaderConverter, settings, parts),
+            CreateConverterCheck(ConnectorSettings.KeyConverter, settings, dependencies),
+            CreateConverterCheck(ConnectorSettings.ValueConverter, settings, dependencies),
+            CreateConverterCheck(ConnectorSettings.HeaderConverter, settings, dependencies),
             new(ConnectorSettings.Transforms, () => CheckAliases(ConnectorSettings.Transforms, settings)),
             new(ConnectorSettings.Predicates, () => CheckAliases(ConnectorSettings.Predicates, settings)),
             .. kindChecks,
-            new(ConnectorSettings.Class, () => ClientSettings.ReadProducerOptions(settings, parts.WorkerSettings)),
-            CreateClientCheck(ClientSettings.ProducerPrefix, settings, parts),
+            new(ConnectorSettings.Class, () => ClientSettings.ReadProducerOptions(settings, dependencies.WorkerSettings)),
+            CreateClientCheck(ClientSettings.ProducerPrefix, settings, dependencies),
         ];
         foreach (var check in checks)
         {
@@ -98,21 +98,21 @@ internal static class RunnerSettings
             var setting = check.Setting;
             if (setting == ConnectorSettings.Class)
             {
-                // The checks of clients read all overrides at once, and name the wrong one in their message.
+                // A client check covers all overrides at once, so only its message tells which override is invalid.
                 setting = FindOverrideInMessage(problem, settings) ?? setting;
             }
 
             yield return new ConfigProblem(setting, problem);
         }
 
-        foreach (var problem in OverridePolicy.Of(parts.WorkerSettings).FindProblems(settings))
+        foreach (var problem in OverridePolicy.Of(dependencies.WorkerSettings).FindProblems(settings))
         {
             yield return problem;
         }
     }
 
-    /// <returns>Names, or a pattern.</returns>
-    /// <exception cref="ConfigException">There is neither, or both.</exception>
+    /// <returns>The names of the topics that a sink reads, or a pattern for them.</returns>
+    /// <exception cref="ConfigException">Neither or both of the two settings are set.</exception>
     public static (string[] Names, Regex? Pattern) ReadTopics(IReadOnlyDictionary<string, string?> settings)
     {
         var names = settings.ListOf(Topics);
@@ -159,7 +159,7 @@ internal static class RunnerSettings
     }
 
     private static IEnumerable<SettingCheck> CreateSinkChecks(
-        IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+        IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies)
     {
         // As Kafka's worker does, report the problem on the setting that is set, and on both if both or neither are.
         var hasNames = settings.ListOf(Topics).Length > 0;
@@ -182,12 +182,12 @@ internal static class RunnerSettings
 
         yield return new(Topics, () => CheckTopics(Topics, settings.ListOf(Topics)));
         yield return new(
-            ConnectorSettings.Class, () => ClientSettings.ReadConsumerOptions(settings, parts.WorkerSettings));
-        yield return CreateClientCheck(ClientSettings.ConsumerPrefix, settings, parts);
+            ConnectorSettings.Class, () => ClientSettings.ReadConsumerOptions(settings, dependencies.WorkerSettings));
+        yield return CreateClientCheck(ClientSettings.ConsumerPrefix, settings, dependencies);
     }
 
     private static IEnumerable<SettingCheck> CreateSourceChecks(
-        IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+        IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies)
     {
         foreach (var name in TargetTopicSettings)
         {
@@ -201,25 +201,25 @@ internal static class RunnerSettings
 
         yield return new(
             $"{TopicCreation.Prefix}groups",
-            () => _ = new TopicCreation(parts.Client.Admin, settings, parts.WorkerSettings));
+            () => _ = new TopicCreation(dependencies.Client.Admin, settings, dependencies.WorkerSettings));
     }
 
     private static SettingCheck CreateClientCheck(
-        string prefix, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts) =>
+        string prefix, IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies) =>
         new(ConnectorSettings.Class, () =>
-            ClientSettings.ReadClientOptions(prefix, settings, parts.WorkerSettings, parts.Client.Options));
+            ClientSettings.ReadClientOptions(prefix, settings, dependencies.WorkerSettings, dependencies.Client.Options));
 
     private static SettingCheck CreateConverterCheck(
-        string name, IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
+        string name, IReadOnlyDictionary<string, string?> settings, WorkerDependencies dependencies)
     {
-        // Check one converter at a time, with the worker's for the others, so that an error is attributed to the right
-        // one.
+        // Pass only this converter's settings, so that the other converters use the worker's defaults. Any error then
+        // belongs to this converter.
         var converterSettings = settings
             .Where(setting => setting.Key == name || setting.Key.StartsWith($"{name}.", StringComparison.Ordinal))
             .ToDictionary();
         return new SettingCheck(
             name,
-            () => new RecordConverters(parts.Plugins, parts.Schemas, converterSettings, parts.WorkerSettings)
+            () => new RecordConverters(dependencies.Plugins, dependencies.Schemas, converterSettings, dependencies.WorkerSettings)
                 .Dispose());
     }
 

@@ -9,12 +9,15 @@ namespace Milena.Connect.Runtime;
 /// The records of a source that are in flight, in the order in which they were read. Tracks the source's progress.
 /// </summary>
 /// <remarks>
-/// An offset may be stored when its record and all earlier records of its source partition have arrived. Only one task
-/// adds records. Their number and size are bounded, so that a source cannot outrun the cluster for long.
+/// A record has "arrived" once the cluster has acknowledged it. Its offset may be stored when it and all earlier records
+/// of its source partition have arrived. Only one task adds records. The number and size of in-flight records are
+/// bounded, so that a source cannot outrun the cluster for long.
 /// </remarks>
-/// <param name="failed">Called with a record that did not arrive; returns whether it may be skipped.</param>
-/// <param name="held">Counts the records in the node's budget, and lowers the bound while that is short.</param>
-internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, MemoryReservation? held = null)
+/// <param name="canSkipFailed">Called when a delivery fails; returns whether the record may be skipped.</param>
+/// <param name="memory">
+/// Charges the records to the node's memory budget. Fewer records may be in flight while memory is low.
+/// </param>
+internal sealed class SentRecords(Func<SourceRecord, Exception, bool> canSkipFailed, MemoryReservation? memory = null)
 {
     private const int MaxRecords = 20_000;
     private const long MaxBytes = 32 << 20;
@@ -54,7 +57,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     /// </summary>
     public async ValueTask WaitForCapacityAsync(CancellationToken cancellation)
     {
-        while (Interlocked.Read(ref _inFlightBytes) > MaxBytes || held is { IsBufferFull: true })
+        while (Interlocked.Read(ref _inFlightBytes) > MaxBytes || memory is { IsBufferFull: true })
         {
             await _progress.WaitAsync(cancellation);
         }
@@ -67,7 +70,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     public void Add(SourceRecord record, ValueTask<RecordPosition> delivery, int bytes)
     {
         Interlocked.Add(ref _inFlightBytes, bytes);
-        held?.Overdraw(RecordMemory.Of(bytes));
+        memory?.Overdraw(RecordMemory.Of(bytes));
         if (!_sent.Writer.TryWrite(new Sent(record, delivery, bytes)))
         {
             throw new InvalidOperationException("There is no buffer space for the record.");
@@ -97,7 +100,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
             }
 
             var partition = GetPartitionKey(sent.Record.SourcePartition);
-            if (failure is not null && !failed(sent.Record, failure))
+            if (failure is not null && !canSkipFailed(sent.Record, failure))
             {
                 // Stop advancing this partition's offset, so that it is read again from this record.
                 _stuckPartitions.Add(partition);
@@ -119,7 +122,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
                 }
             }
 
-            held?.Shrink(RecordMemory.Of(sent.Bytes));
+            memory?.Shrink(RecordMemory.Of(sent.Bytes));
             var remainingBytes = Interlocked.Add(ref _inFlightBytes, -sent.Bytes);
             if (remainingBytes <= MaxBytes && _progress.CurrentCount == 0)
             {
@@ -144,8 +147,8 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     }
 
     /// <summary>
-    /// The newest record of each source partition that has advanced since the last call, and the offsets without a
-    /// record that are stored with them.
+    /// Removes and returns the pending offsets: the newest record of each source partition that has advanced, and
+    /// (as <c>Alone</c>) the offset-only records to pass to <see cref="MarkArrived"/> once the offsets are stored.
     /// </summary>
     public (Dictionary<string, SourceRecord> Offsets, List<SourceRecord> Alone) TakeOffsets()
     {
@@ -164,20 +167,20 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> failed, Me
     }
 
     /// <summary>Marks offsets without a record as arrived. Call it when they are stored.</summary>
-    public void MarkArrived(List<SourceRecord> alone)
+    public void MarkArrived(List<SourceRecord> offsetOnlyRecords)
     {
         lock (_lock)
         {
-            _arrived.AddRange(alone);
+            _arrived.AddRange(offsetOnlyRecords);
         }
     }
 
     /// <summary>Puts back offsets that could not be stored, unless there are newer ones.</summary>
-    public void PutBack(Dictionary<string, SourceRecord> offsets, List<SourceRecord> alone)
+    public void PutBack(Dictionary<string, SourceRecord> offsets, List<SourceRecord> offsetOnlyRecords)
     {
         lock (_lock)
         {
-            _offsetOnlyRecords.InsertRange(0, alone);
+            _offsetOnlyRecords.InsertRange(0, offsetOnlyRecords);
             foreach (var (partition, record) in offsets)
             {
                 _offsets.TryAdd(partition, record);

@@ -5,7 +5,10 @@ using Milena.Model;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Counts the records that were deleted before a sink read them, each gap once.</summary>
+/// <summary>
+/// Reports gaps as dropped records. A gap is a range of offsets that were deleted before the sink read them. Each gap
+/// is counted only once.
+/// </summary>
 internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
 {
     private readonly ConcurrentQueue<(TopicPartition Partition, long Offset, long NextOffset)> _gaps = [];
@@ -15,7 +18,7 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
     public void Add(TopicPartition partition, long offset, long nextOffset) =>
         _gaps.Enqueue((partition, offset, nextOffset));
 
-    /// <summary>Call it before the records behind a gap are put.</summary>
+    /// <summary>Counts the queued gaps. Call it before delivering the records that follow a gap.</summary>
     public async Task CountAsync(Consumer<byte[], byte[]> consumer, CancellationToken cancellation)
     {
         while (_gaps.TryDequeue(out var gap))
@@ -30,7 +33,7 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
                 _countedEnds[gap.Partition] = gap.NextOffset;
             }
 
-            // Otherwise each start would meet the gap again, until the partition has a new record.
+            // Advance past the gap. Otherwise every restart would count it again until the partition got a new record.
             positions.MarkDelivered(new SinkPartition(gap.Partition.Topic, gap.Partition.Partition), gap.NextOffset);
         }
     }
@@ -45,7 +48,7 @@ internal sealed class SinkGaps(DropLog drops, SinkPositions positions)
         }
         catch (ClientException e) when (e.IsRetriable)
         {
-            // The whole gap counts then, so that no loss is hidden.
+            // The committed offset is unknown, so count the whole gap rather than risk hiding a loss.
             return 0;
         }
     }

@@ -9,12 +9,14 @@ namespace Milena.Connect.Runtime;
 /// Knows the <see cref="PartitionHistory"/> of each partition of a sink task. Only the indexer is thread-safe.
 /// </summary>
 /// <remarks>
-/// A new fork comes with a new leader epoch, so the forks are read again whenever the epoch of the records changes.
+/// A fork is the point at which a partition's log diverged in a cluster failover. Every fork starts a new leader epoch,
+/// so the forks are reloaded whenever the records' epoch changes.
 /// </remarks>
 internal sealed class SinkHistories(AdminClient admin)
 {
     /// <summary>
-    /// A fork's id counts seconds, and no partition gets this many records in a second. Shifted offsets have 18 digits.
+    /// A fork's ID is a time in seconds, and its offset shift is the ID times this factor. No partition receives this
+    /// many records per second, so the shifted offsets of two forks cannot overlap. Shifted offsets have 18 digits.
     /// </summary>
     private const long ShiftPerId = 100_000_000;
 
@@ -38,8 +40,8 @@ internal sealed class SinkHistories(AdminClient admin)
     }
 
     /// <summary>
-    /// Reads the histories of new partitions, which the plug-in's first seeks need. The partitions need no leader for
-    /// that.
+    /// Loads the histories of newly assigned partitions, so that the plug-in's first seeks can be mapped to log offsets.
+    /// This works even if a partition has no leader.
     /// </summary>
     /// <exception cref="ClientException">No broker has responded.</exception>
     public async Task OpenAsync(IReadOnlyCollection<SinkPartition> partitions, CancellationToken cancellation)
@@ -63,7 +65,7 @@ internal sealed class SinkHistories(AdminClient admin)
         }
     }
 
-    /// <summary>Completes the histories for records that were read.</summary>
+    /// <summary>Reloads the history of each partition whose records have a new leader epoch.</summary>
     /// <returns>
     /// The partitions whose records must not be delivered, each with the offset from which to read it again.
     /// </returns>
@@ -94,11 +96,11 @@ internal sealed class SinkHistories(AdminClient admin)
                 continue;
             }
 
-            // A broker of an earlier version reports no forks. Without the known ones, the sink would skip records.
+            // An older broker reports no forks. Keep the known forks in that case, or the sink would skip records.
             var history = forks.All.IsEmpty ? this[partition] : CreateHistory(forks, partition.Partition);
 
-            // A task that ran during the cutover may have waited beyond the start of the fork, at an offset of the lost
-            // cluster.
+            // A task that ran during the cutover may hold a position from the failed cluster that lies past the start
+            // of the fork. Rewind to that start, so that none of this cluster's records is missed.
             var newForks = history.Forks.Except(this[partition].Forks);
             if (newForks.Min(fork => (long?)fork.StartOffset) is { } start && start < first.Offset)
             {
@@ -116,14 +118,19 @@ internal sealed class SinkHistories(AdminClient admin)
     public RecordOrigin ToLogOrigin(RecordOrigin origin) =>
         origin with { Offset = this[new SinkPartition(origin.Topic, origin.Partition)].ToLogOffset(origin.Offset) };
 
-    /// <summary>Maps offsets that each follow a record, so that a sink finds its own last offset plus one.</summary>
+    /// <summary>
+    /// Maps next-to-read log offsets to sink offsets. Each is mapped through the preceding record, so that a sink sees
+    /// its last record's offset plus one even where a fork starts.
+    /// </summary>
     public Dictionary<SinkPartition, long> ToSinkOffsets(IReadOnlyDictionary<SinkPartition, long> next) =>
         next.ToDictionary(entry => entry.Key, entry => this[entry.Key].ToSinkOffset(entry.Value - 1) + 1);
 
     public Dictionary<SinkPartition, long> ToLogOffsets(IReadOnlyDictionary<SinkPartition, long> offsets) =>
         offsets.ToDictionary(entry => entry.Key, entry => this[entry.Key].ToLogOffset(entry.Value));
 
-    /// <exception cref="ConnectException">The sink would skip all records.</exception>
+    /// <exception cref="ConnectException">
+    /// The offset comes from an unknown fork, so seeking to it would skip all records.
+    /// </exception>
     public long ResolveSeekOffset(SinkPartition partition, long offset)
     {
         if (this[partition].LacksForkOf(offset))

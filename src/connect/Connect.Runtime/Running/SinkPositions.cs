@@ -13,7 +13,7 @@ internal sealed class SinkPositions
     {
         foreach (var partition in partitions)
         {
-            _positions[partition] = new Position(null, null);
+            _positions[partition] = new Position(Committed: null, Next: null);
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class SinkPositions
             .ToDictionary(position => position.Key, position => position.Value.Committed!.Value);
         foreach (var (partition, offset) in committedOffsets)
         {
-            _positions[partition] = new Position(offset, null);
+            _positions[partition] = new Position(Committed: offset, Next: null);
         }
 
         return committedOffsets;

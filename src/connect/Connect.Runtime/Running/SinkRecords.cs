@@ -14,8 +14,8 @@ internal sealed class SinkRecords(
 {
     /// <summary>Adds records in their order, and waits until the skipped ones are in the dead letter queue.</summary>
     /// <remarks>
-    /// A sink that stores its offsets itself passes a skipped record when it writes the next one, long before the
-    /// worker commits.
+    /// The wait cannot be deferred to the worker's commit. A sink that stores its own offsets moves past a skipped
+    /// record as soon as it writes the next one.
     /// </remarks>
     /// <exception cref="ConnectException">A record cannot be read, and the settings do not tolerate that.</exception>
     public async Task AddAsync(

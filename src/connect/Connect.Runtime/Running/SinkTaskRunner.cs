@@ -112,7 +112,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
             {
                 await _deadLetters.AddAsync(original, failure, cancellation);
 
-                // A sink that stores its offsets itself may pass the record as soon as this call returns.
+                // Flush now, because a sink that stores its own offsets may move past the record once this call returns.
                 await _deadLetters.FlushAsync(cancellation);
             }
             catch (Exception e)
@@ -173,7 +173,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                 if (_mustCommit || Setup.Parts.Time.GetElapsedTime(_committedAt) >= FlushInterval)
                 {
                     await FlushAndCommitAsync(_positions.Partitions);
-                    // After the commit, so that a slow flush is not due again at once.
+                    // Restart the interval after the commit, so that a slow flush is not followed at once by another.
                     _committedAt = Setup.Parts.Time.GetTimestamp();
                     ApplyRequestedSeeks();
                 }
@@ -254,7 +254,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         return _retries.IsFailing ? _retries.GetRemainingPause(CallInterval) : CallInterval;
     }
 
-    /// <returns>The records that may be delivered. The others are read again.</returns>
+    /// <summary>Updates the partitions' failover histories, and rewinds partitions where that is needed.</summary>
+    /// <returns>The records that may be delivered. The records of rewound partitions are read again.</returns>
     private async Task<IReadOnlyList<ConsumedRecord<byte[], byte[]>>> CheckHistoriesAsync(
         IReadOnlyList<ConsumedRecord<byte[], byte[]>> records, CancellationToken stopping)
     {
@@ -440,8 +441,8 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
         catch (Exception e)
         {
-            // The plug-in may have dropped what it could not write. If it were asked again while the failed task leaves
-            // its group, it would agree to a commit.
+            // The plug-in may have discarded records that it could not write, so the final flush during shutdown could
+            // succeed and commit past them. Recording the failure prevents that commit.
             _writeFailure = e;
             throw;
         }

@@ -17,9 +17,9 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
     private readonly CallRetries _retries;
     private string? _usedTopic;
 
-    /// <param name="options">Adjusts the producer options that result from the connector's settings.</param>
+    /// <param name="configureProducer">Adjusts the producer options that result from the connector's settings.</param>
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    protected SourceRunner(TaskSetup setup, SourceConnector connector, Func<ProducerOptions, ProducerOptions> options)
+    protected SourceRunner(TaskSetup setup, SourceConnector connector, Func<ProducerOptions, ProducerOptions> configureProducer)
         : base(setup, connector)
     {
         _config = connector.Config.Parse(Settings);
@@ -31,7 +31,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         Offsets = new ConnectorOffsets(setup.Parts, Settings);
         var client = GetOrCreateClient(ClientSettings.ProducerPrefix);
         var configuredOptions = ClientSettings.ReadProducerOptions(Settings, setup.Parts.WorkerSettings);
-        Producer = client.CreateProducer(options(configuredOptions));
+        Producer = client.CreateProducer(configureProducer(configuredOptions));
         Plugin = connector.CreateTask();
     }
 
@@ -50,7 +50,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
 
     public IAvroReader CreateAvroReader(string schema) => new AvroReader(schema);
 
-    /// <summary>No poll returns these records, so they count as read here.</summary>
+    /// <summary>Also counts the dropped records as read, because they never appear in a poll's result.</summary>
     public override void ReportDropped(string position, string cause, long count = 1)
     {
         Drops.AddRead(Math.Max(0, count));
@@ -67,35 +67,35 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         await base.DisposeAsync();
     }
 
-    protected Task StartPluginAsync(CancellationToken ending) =>
-        CallPluginAsync(() => new ValueTask(Plugin.StartAsync(this, _config, ending)));
+    protected Task StartPluginAsync(CancellationToken cancellation) =>
+        CallPluginAsync(() => new ValueTask(Plugin.StartAsync(this, _config, cancellation)));
 
     /// <summary>Completes when the source is not paused.</summary>
-    protected async Task WaitWhilePausedAsync(CancellationToken ending)
+    protected async Task WaitWhilePausedAsync(CancellationToken cancellation)
     {
         while (Gate.IsClosed)
         {
-            await Task.WhenAny(Gate.WhenOpenAsync(ending), Task.Delay(CheckInterval, ending));
-            ending.ThrowIfCancellationRequested();
+            await Task.WhenAny(Gate.WhenOpenAsync(cancellation), Task.Delay(CheckInterval, cancellation));
+            cancellation.ThrowIfCancellationRequested();
             await ReportArrivedAsync();
         }
     }
 
     /// <summary>The next records of the plug-in. Empty if it has none, or has failed with a retriable error.</summary>
-    protected async Task<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken ending)
+    protected async Task<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
         _usedTopic = null;
         var remainingPause = _retries.GetRemainingPause(max: CheckInterval);
         if (remainingPause > TimeSpan.Zero)
         {
-            await Task.Delay(remainingPause, Setup.Parts.Time, ending);
+            await Task.Delay(remainingPause, Setup.Parts.Time, cancellation);
             return [];
         }
 
         try
         {
             var startedAt = Setup.Parts.Time.GetTimestamp();
-            var records = await CallPluginAsync(() => Plugin.PollAsync(ending)) ?? [];
+            var records = await CallPluginAsync(() => Plugin.PollAsync(cancellation)) ?? [];
             _retries.ResetFailures();
             var count = records.Count(record => !record.IsOffsetAlone);
             if (count > 0)
@@ -159,7 +159,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         }
     }
 
-    /// <summary>The records that have arrived since the last call.</summary>
+    /// <summary>Returns the records that the cluster has acknowledged since the last call.</summary>
     protected abstract IReadOnlyList<SourceRecord> TakeArrived();
 
     protected static string Describe(SourceRecord record) =>
@@ -193,7 +193,7 @@ internal abstract partial class SourceRunner : TaskRunner, ISourceTaskContext
         Level = LogLevel.Warning, Message = "{Task} could not read its source, and tries again in {Pause}: {Reason}")]
     private static partial void PollsAgain(ILogger log, string task, TimeSpan pause, string reason);
 
-    /// <summary>A source's record as its topic gets it.</summary>
+    /// <summary>A source record that is serialized and ready to be produced.</summary>
     protected sealed record OutgoingRecord(
         string Topic,
         int? Partition,

@@ -5,9 +5,12 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>Tells a codec how to create and inspect values of Connect's data model. Each codec has its own.</summary>
+/// <summary>
+/// Tells a codec how to create and inspect values of Connect's data model. Each codec has its own instance.
+/// </summary>
 /// <remarks>
-/// Call <see cref="SchemaOf"/> with the codec's type before reading. After that the form is safe for several threads.
+/// Call <see cref="SchemaOf"/> with the codec's type before reading. That fills the schema cache, after which the
+/// instance is thread-safe.
 /// </remarks>
 internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
 {
@@ -16,7 +19,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     private readonly Dictionary<DataType, Schema> _schemas = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<IReadOnlyList<DataField>, Schema> _structs = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>The digits of a decimal.</summary>
+    /// <summary>Returns the precision that a decimal schema declares, or else the default precision.</summary>
     public static int PrecisionOf(Schema schema)
     {
         var text = schema.Parameters.GetValueOrDefault(ConnectNames.Precision);
@@ -25,8 +28,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     }
 
     /// <summary>
-    /// Wraps each date or time that is held as a number in a <see cref="FarTime"/>. Those within structs are wrapped
-    /// later, by <see cref="TryGetField"/>.
+    /// Wraps each date or time that is outside .NET's range, and is therefore held as a number, in a
+    /// <see cref="FarTime"/>. Struct fields are wrapped later, by <see cref="TryGetField"/>.
     /// </summary>
     public static object? WrapFarTimes(Schema schema, object? value)
     {
@@ -122,8 +125,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
         var row = (Struct)value;
         var targetField = type.Fields[position];
         var fields = row.Schema.Fields;
-        // Most structs are written with the schema that was made from their own, which spares a search by name for each
-        // field.
+        // The target type is usually derived from the struct's own schema, so the field is at the same position.
+        // Checking that position first avoids a lookup by name.
         var isAtSamePosition = position < fields.Count && fields[position].Name == targetField.Name;
         var index = isAtSamePosition ? position : row.Schema.IndexOf(targetField.Name);
         if (index < 0)
@@ -255,7 +258,8 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
     }
 
     /// <summary>
-    /// A date or time that Connect holds as a number. It must not be written as it is into a schema with another unit.
+    /// A date or time outside .NET's range, which Connect holds as a number. The wrapper keeps the codec from writing
+    /// that number unconverted into a field with a different time unit.
     /// </summary>
     private sealed record FarTime(DataKind Kind, long Number);
 }

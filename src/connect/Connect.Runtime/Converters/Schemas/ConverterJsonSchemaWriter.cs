@@ -7,9 +7,9 @@ namespace Milena.Connect.Runtime;
 /// <summary>
 /// Writes one of Connect's schemas as a JSON Schema, with the keywords that Confluent's converter gives it.
 /// </summary>
-internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
+internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec codec)
 {
-    public string Write(Schema schema) => JsonWriting.ToText(json => Write(json, schema, null));
+    public string Write(Schema schema) => JsonWriting.ToText(json => Write(json, schema, index: null));
 
     /// <param name="index">The position of the field, if this is the schema of a struct's field.</param>
     private void Write(Utf8JsonWriter json, Schema schema, int? index)
@@ -35,7 +35,7 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
             }
             else
             {
-                Write(json, schema with { IsOptional = false }, null);
+                Write(json, schema with { IsOptional = false }, index: null);
             }
 
             json.WriteEndArray();
@@ -81,7 +81,7 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
                 json.WritePropertyName("items");
                 var itemSchema = schema.ValueSchema
                     ?? throw new DataException("An array's schema does not say of what.");
-                Write(json, itemSchema, null);
+                Write(json, itemSchema, index: null);
                 break;
             case SchemaType.Map:
                 var keySchema = schema.KeySchema ?? throw new DataException("A map's schema does not say of what.");
@@ -105,7 +105,7 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
         {
             json.WriteString("type", "object");
             json.WritePropertyName("additionalProperties");
-            Write(json, value, null);
+            Write(json, value, index: null);
         }
         else
         {
@@ -142,7 +142,7 @@ internal sealed class ConverterJsonSchemaWriter(ConnectJsonCodec values)
         if (schema.Default is not null)
         {
             json.WritePropertyName("default");
-            values.Write(json, schema, schema.Default);
+            codec.Write(json, schema, schema.Default);
         }
     }
 }

@@ -89,8 +89,8 @@ public sealed class JsonSchemaConverter() : SchemaConverter(
     }
 
     /// <returns>
-    /// Null for a default that none of several alternatives can hold. JSON Schema allows that, and the data may still
-    /// be read.
+    /// Null if the default matches no branch of a <c>oneOf</c>. JSON Schema allows such a default, so it must not
+    /// prevent reading the data.
     /// </returns>
     private object? ReadDefault(Schema schema, JsonElement json)
     {

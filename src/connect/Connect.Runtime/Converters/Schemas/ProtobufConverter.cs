@@ -67,7 +67,7 @@ public sealed class ProtobufConverter() : SchemaConverter(
         CreateReader(writer, messageIndexes, Rules);
 }
 
-/// <summary>How fields are written that may be null.</summary>
+/// <summary>How nullable fields are written.</summary>
 internal enum ProtoOptionals
 {
     /// <summary>Like all other fields: null is read as 0 or an empty string.</summary>

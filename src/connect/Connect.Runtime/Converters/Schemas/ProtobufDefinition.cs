@@ -16,7 +16,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     private readonly StringBuilder _nestedTypes = new();
     private int _unnamedCount;
 
-    /// <exception cref="DataException">Protobuf cannot hold it.</exception>
+    /// <exception cref="DataException">Protobuf cannot represent the schema.</exception>
     public string Write(Schema schema)
     {
         if (schema.Type != SchemaType.Struct)
@@ -30,7 +30,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         var package = dot < 0 ? "" : $"package {name[..dot]};\n";
         var messageName = name[(dot + 1)..];
 
-        // The messages of other structs are nested in the first one, so their names must not collide with its fields.
+        // Inner structs become nested types of the top-level message, so their names must not collide with its fields.
         _reservedNames.UnionWith(schema.Fields.Select(field => field.Name));
         _reservedNames.Add(messageName);
         var fields = FormatFields(schema);
@@ -86,7 +86,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
     private static bool IsUnion(Schema schema) =>
         schema.Name?.StartsWith(ProtoNames.Union, StringComparison.Ordinal) == true;
 
-    /// <summary>Schemas that come from Protobuf know the numbers of their fields.</summary>
+    /// <summary>Returns the original field number of a schema that was read from Protobuf; otherwise null.</summary>
     private static int? FindFieldNumber(Schema schema)
     {
         var tag = schema.Parameters.GetValueOrDefault(ProtoNames.Tag);
@@ -138,8 +138,8 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
         var keyType = ResolveTypeName(field.Name, key with { IsOptional = false }, []);
         var valueType = ResolveTypeName(field.Name, ToElementSchema(field.Name, field.Schema.ValueSchema!), parameters);
 
-        // Only the digits of decimals are needed for the values. Other parameters would change the schemas that topics
-        // have.
+        // For map values, keep only a decimal's precision and non-zero scale. Writing other parameters would change the
+        // schemas that are already registered for topics.
         parameters.RemoveAll(parameter => parameter is not ((ProtoNames.Scale, not "0") or (ProtoNames.Precision, _)));
         return $"map<{keyType}, {valueType}>";
     }
@@ -168,7 +168,7 @@ internal sealed class ProtobufDefinition(ProtoOptionals optionals)
                 var precision = ConnectForm.PrecisionOf(schema);
                 if (precision > DataType.DefaultPrecision)
                 {
-                    // Readers assume the default, which would be too small.
+                    // Without this parameter, readers would assume the default precision, which is too small.
                     parameters.Add((ProtoNames.Precision, precision.ToString(CultureInfo.InvariantCulture)));
                 }
 

@@ -3,7 +3,7 @@ using Milena.Schemas.Serdes;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>The settings that converters with schemas share, by Confluent's names.</summary>
+/// <summary>The settings common to all schema registry converters. They have the same names as Confluent's.</summary>
 internal sealed class RegistrySettings
 {
     private const string Url = "schema.registry.url";
@@ -59,7 +59,7 @@ internal sealed class RegistrySettings
 
     public int CacheSize { get; }
 
-    /// <summary>Null where the configuration names no registry.</summary>
+    /// <summary>A client for <c>schema.registry.url</c>; null if that setting is empty.</summary>
     public SchemaRegistryClient? OwnClient { get; }
 
     public static IEnumerable<ConfigKey> Keys =>

@@ -6,9 +6,15 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>A converter whose records name their schema, which a registry keeps.</summary>
+/// <summary>The base of converters that keep schemas in a registry and put a schema ID into each record.</summary>
 public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
 {
+    // Error codes of the schema registry.
+    private const int SchemaNotFound = 40403;
+    private const int Conflict = 409;
+    private const int IncompatibleSchema = 40901;
+    private const int InvalidSchema = 42201;
+
     private RegistrySettings _settings = null!;
     private ISchemaRegistry _registry = null!;
     private ISchemaRegistry? _workersRegistry;
@@ -124,8 +130,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         base.Dispose();
     }
 
-    /// <summary>The schema as a registry keeps it.</summary>
-    /// <exception cref="DataException">The format cannot hold it.</exception>
+    /// <summary>Converts a Connect schema to the schema text that is registered.</summary>
+    /// <exception cref="DataException">The format cannot represent the schema.</exception>
     private protected abstract string Define(Schema schema);
 
     /// <param name="target">
@@ -133,7 +139,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     /// </param>
     private protected abstract WriteData CreateWriter(Schema schema, ParsedSchema target);
 
-    /// <exception cref="DataException">The schema has what Connect's types cannot hold.</exception>
+    /// <exception cref="DataException">Connect's types cannot represent the schema.</exception>
     private protected abstract DataReader CreateReader(ParsedSchema writer, IReadOnlyList<int> messageIndexes);
 
     private protected static WriteData CreateWriter(Schema schema, ParsedSchema target, TypeRules rules)
@@ -156,19 +162,20 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         RegistryException registryError when IsTemporary(registryError.ErrorCode) =>
             new RetriableException($"{subject} has to wait for the schema registry: {e.Message}", e),
 
-        // Encryption keys and the text of a rule are the same for all records.
+        // A problem with an encryption key or a rule's definition affects every record, so it is not a data error.
         RuleException { Rule: { Encrypts: true } or { Problem: not null } } =>
             new ConnectException($"{subject} cannot be converted: {e.Message}", e),
 
-        // The record's schema is unknown, incompatible or invalid.
-        RegistryException { ErrorCode: 40403 or 409 or 40901 or 42201 } or InvalidSchemaException or FormatException
-            or OverflowException =>
+        RegistryException { ErrorCode: SchemaNotFound or Conflict or IncompatibleSchema or InvalidSchema }
+            or InvalidSchemaException or FormatException or OverflowException =>
             new DataException($"{subject} cannot be converted: {e.Message}", e),
         RegistryException => new ConnectException($"The schema registry refuses the converter: {e.Message}", e),
         _ => null,
     };
 
-    /// <param name="errorCode">An HTTP status, or the registry's own code: a status followed by two digits.</param>
+    /// <param name="errorCode">
+    /// An HTTP status, the registry's own code (a status followed by two digits), or 0 if there was no response.
+    /// </param>
     private static bool IsTemporary(int errorCode)
     {
         var isTimeout = errorCode is 408 or (>= 40800 and < 40900);
@@ -262,7 +269,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     }
 
     /// <summary>
-    /// Users never see the derived text, so an error about a field's name is given in the terms of their schema.
+    /// Parses the generated schema text. Users never see that text, so an invalid name is reported in terms of their
+    /// Connect schema.
     /// </summary>
     private ParsedSchema ParseDefinition(SchemaDefinition definition, Schema schema)
     {
@@ -330,8 +338,8 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     private sealed record Target(string Subject, int Id, byte[] Frame, WriteData Write, DataRules? Rules);
 
     /// <summary>
-    /// Filled by the first record that needs it. When several come at once, each asks the registry, and gets the same
-    /// response.
+    /// A cache entry that is filled on first use. It needs no lock: concurrent callers each query the registry, and all
+    /// get the same response.
     /// </summary>
     private sealed class Slot<T>
         where T : class

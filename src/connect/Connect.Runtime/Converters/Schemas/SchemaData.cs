@@ -9,7 +9,7 @@ namespace Milena.Connect.Runtime;
 internal delegate void WriteData(object value, IBufferWriter<byte> destination);
 
 /// <exception cref="DataException">The bytes do not match the schema.</exception>
-/// <exception cref="FormatException">Likewise.</exception>
+/// <exception cref="FormatException">The codec finds that the bytes do not match the schema.</exception>
 internal delegate object? ReadData(ReadOnlySpan<byte> data);
 
 /// <summary>How data of one registered schema is read.</summary>
