@@ -38,7 +38,7 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
         if (IsFailing)
         {
             _failures = 0;
-            task.SetFailure(FailureTracker.Calls, null);
+            task.SetFailure(FailureTracker.Calls, reason: null);
         }
     }
 

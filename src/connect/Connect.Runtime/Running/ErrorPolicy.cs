@@ -181,7 +181,7 @@ internal sealed partial class ErrorPolicy
     {
         if (attempt > 1)
         {
-            _task.SetFailure(FailureTracker.Records, null);
+            _task.SetFailure(FailureTracker.Records, reason: null);
         }
     }
 

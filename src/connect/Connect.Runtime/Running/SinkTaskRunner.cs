@@ -212,7 +212,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         {
             waiting.CancelAfter(GetReadTimeout());
             var records = await _consumer.NextBatchAsync(waiting.Token);
-            SetFailure(FailureTracker.Reads, null);
+            SetFailure(FailureTracker.Reads, reason: null);
             Drops.AddRead(records.Count);
             Setup.Parts.Rates?.AddRead(Setup, records.Count);
             ConnectMetrics.CountRead(Setup, records.Count);
@@ -225,7 +225,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         }
         catch (OperationCanceledException) when (waiting.IsCancellationRequested)
         {
-            SetFailure(FailureTracker.Reads, null);
+            SetFailure(FailureTracker.Reads, reason: null);
             return [];
         }
         catch (ClientException e) when (e.IsRetriable && e is not UnreadableRecordException)
@@ -306,7 +306,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
         {
             // Another task has the partitions now, so this one no longer reports their failures.
             _retries.ResetFailures();
-            SetFailure(FailureTracker.Commits, null);
+            SetFailure(FailureTracker.Commits, reason: null);
             return;
         }
 
@@ -426,7 +426,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                 await _deadLetters.FlushAsync(Abandoned);
             }
 
-            SetFailure(FailureTracker.Commits, null);
+            SetFailure(FailureTracker.Commits, reason: null);
         }
         catch (RetriableException e)
         {

@@ -27,7 +27,7 @@ internal sealed class SourceTransactions : ISourceTransactions
 
     public void Abort(SourceRecord last) => RequestAfterRecord(last, End.Abort);
 
-    /// <summary>What is to be done after a record.</summary>
+    /// <summary>Removes and returns the commit or abort that was requested after this record.</summary>
     public End Take(SourceRecord record)
     {
         lock (_lock)
@@ -36,7 +36,7 @@ internal sealed class SourceTransactions : ISourceTransactions
         }
     }
 
-    /// <summary>What is to be done after the last record of a call.</summary>
+    /// <summary>Removes and returns the commit or abort that was requested after the current poll's records.</summary>
     public End Take()
     {
         lock (_lock)

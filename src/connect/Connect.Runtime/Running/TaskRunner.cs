@@ -10,7 +10,7 @@ namespace Milena.Connect.Runtime;
 /// <remarks>The plug-in's methods are called one at a time: each call returns before the next one starts.</remarks>
 internal abstract partial class TaskRunner : IJob, IPluginContext
 {
-    /// <summary>A task whose records have not moved for this long is shown as held up.</summary>
+    /// <summary>A task that makes no progress for this long is reported as stalled.</summary>
     private static readonly TimeSpan MaxStall = TimeSpan.FromSeconds(60);
 
     private readonly CancellationTokenSource _abandoning = new();
@@ -23,7 +23,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
         Setup = setup;
         Connector = connector;
         Settings = setup.AllSettings;
-        // Tasks start from their stored settings, even if their connector has failed. The connector shows the warning.
+        // Check file paths here too, because tasks start from their stored settings even if their connector has failed.
+        // Discard the warning, which the connector already shows.
         _ = setup.Parts.Folders?.CheckStart(connector, Settings);
         var job = new JobId(setup.Connector, setup.Index);
         Logger = setup.Parts.Secrets.CreateRedactingLogger(job, setup.Parts.Logs.CreateLogger($"Milena.Connect.{job}"));
@@ -90,7 +91,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     {
         await using var _ = stopping.Register(StartShutdownTimer);
 
-        // Without the worker's client the task can commit nothing, so its plug-in gets no time to stop.
+        // Once the worker's client closes, the task cannot commit any more, so stop waiting for the plug-in at once.
         _clientClosing = Setup.Parts.Client.Cluster.Closing.Register(() => _abandoning.CancelAsync());
         try
         {
@@ -110,7 +111,7 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
             await RunShutdownStepAsync("close its connections", () => client.DisposeAsync().AsTask());
         }
 
-        // Unregister first: the plug-in may throw, and the worker's token would then keep this runner alive.
+        // Unregister before disposing the plug-in, which may throw. A leftover registration would leak this runner.
         await _clientClosing.DisposeAsync();
         await Connector.DisposeAsync();
         _abandoning.Dispose();
@@ -126,8 +127,8 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
     }
 
     /// <summary>
-    /// The worker's client, or one that ends with this task if the settings need other options. It connects when it is
-    /// used.
+    /// Returns the worker's client, or creates a client for this task if the settings need different options. A created
+    /// client connects on first use, and is disposed with the task.
     /// </summary>
     /// <inheritdoc cref="ClientSettings.ReadClientOptions" path="/param[@name='prefix']|/exception"/>
     protected MilenaClient GetOrCreateClient(string prefix)
@@ -210,6 +211,6 @@ internal abstract partial class TaskRunner : IJob, IPluginContext
 
     private sealed class StallWatch(TaskRunner runner, string subject) : IDisposable
     {
-        public void Dispose() => runner.SetFailure(subject, null);
+        public void Dispose() => runner.SetFailure(subject, reason: null);
     }
 }

@@ -71,7 +71,7 @@ internal sealed class TopicCreation
     }
 
     /// <summary>
-    /// The keys of each group. The others of a group are settings of its topics, which the brokers check.
+    /// Lists the known keys of each topic creation group. The wildcard covers topic settings, which the brokers check.
     /// </summary>
     public static IEnumerable<string> KeysOf(IReadOnlyDictionary<string, string?> settings) =>
         from name in settings.ListOf(Prefix + Groups).Append(DefaultGroup)

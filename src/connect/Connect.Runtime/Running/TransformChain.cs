@@ -35,14 +35,14 @@ internal sealed class TransformChain : IDisposable
         }
     }
 
-    /// <param name="place">Updated with the transform that is working on the record.</param>
+    /// <param name="processing">Updated with the transform that is working on the record.</param>
     /// <returns>Null if a transform has dropped the record.</returns>
-    public ConnectRecord? Apply(ConnectRecord record, ProcessingContext place)
+    public ConnectRecord? Apply(ConnectRecord record, ProcessingContext processing)
     {
         var current = record;
         foreach (var step in _steps)
         {
-            place.Set(ErrorStage.Transformation, step.ClassName);
+            processing.Set(ErrorStage.Transformation, step.ClassName);
             var applies = step.Predicate is null || step.Predicate.Test(current) != step.IsNegated;
             if (!applies)
             {

@@ -10,7 +10,7 @@ namespace Milena.Connect.Runtime;
 /// The secrets among one connector's settings: what <see cref="Redactor"/> recognizes, and what its plug-ins define as
 /// passwords.
 /// </summary>
-/// <param name="settings">As the user gave them.</param>
+/// <param name="settings">The connector's settings, with secret references still unresolved.</param>
 internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, string?> settings, WorkerDependencies parts)
 {
     private readonly HashSet<string> _passwordSettings =
@@ -20,7 +20,7 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
         Redactor.IsSecret(name, value, _passwordSettings.Contains(name));
 
     /// <summary>
-    /// A redactor for these secrets, those of the worker's converters, and all that configuration providers put in.
+    /// Creates a redactor for the connector's secrets, the worker's secrets, and all values from config providers.
     /// </summary>
     /// <exception cref="ConfigException">A provider's secret is missing.</exception>
     public Redactor CreateRedactor()
@@ -39,7 +39,8 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
             redactor.Add(secret);
         }
 
-        // A setting may list several headers, while a server quotes the value of one. So each value is a secret too.
+        // A secret setting may list several HTTP headers, but a server's error may quote just one header's value. So
+        // redact each value separately too.
         var headerSettings = secretSettings.Where(
             setting => _passwordSettings.Contains(setting.Key) && setting.Key.Split('.').Contains("headers"));
         foreach (var (_, headers) in headerSettings)
@@ -93,6 +94,7 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
         }
     }
 
+    /// <summary>Matches a config provider reference, such as <c>${file:path:key}</c>.</summary>
     [GeneratedRegex(@"\$\{[^}]*\}")]
     private static partial Regex Reference();
 }

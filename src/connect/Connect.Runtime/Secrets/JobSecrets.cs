@@ -8,8 +8,8 @@ namespace Milena.Connect.Runtime;
 /// The redactor of each job's current run. Plug-ins and their servers may quote settings in statuses and log lines.
 /// </summary>
 /// <remarks>
-/// A shared redactor would mask another connector's password wherever a message happens to contain it, and so reveal
-/// it.
+/// Each job has its own redactor. With a shared one, a user could guess another connector's password, put the guess
+/// into a message, and see whether it is masked.
 /// </remarks>
 internal sealed class JobSecrets
 {
@@ -24,7 +24,7 @@ internal sealed class JobSecrets
     public void Forget(JobId job) => _redactors.TryRemove(job, out _);
 
     /// <summary>
-    /// A logger for one run. It keeps that run's secrets, because a plug-in that does not end may log later.
+    /// Creates a logger bound to the current run's secrets, because a plug-in that fails to stop may keep logging.
     /// </summary>
     public ILogger CreateRedactingLogger(JobId job, ILogger logger) => new RedactingLogger(logger, Of(job).Hide);
 }

@@ -3,14 +3,14 @@ using Microsoft.Extensions.Logging;
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Takes secrets out of log lines. A line that had one loses its structured fields, because they hold it too.
+/// Redacts secrets in log messages. A redacted message loses its structured fields, which would contain the secret too.
 /// </summary>
-internal sealed class RedactingLogger(ILogger lines, Func<string, string> hide) : ILogger
+internal sealed class RedactingLogger(ILogger inner, Func<string, string> redact) : ILogger
 {
     public IDisposable? BeginScope<TState>(TState state)
-        where TState : notnull => lines.BeginScope(state);
+        where TState : notnull => inner.BeginScope(state);
 
-    public bool IsEnabled(LogLevel logLevel) => lines.IsEnabled(logLevel);
+    public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(logLevel);
 
     public void Log<TState>(
         LogLevel logLevel,
@@ -25,14 +25,14 @@ internal sealed class RedactingLogger(ILogger lines, Func<string, string> hide) 
         }
 
         var text = exception is null ? formatter(state, null) : $"{formatter(state, exception)}: {exception}";
-        var redactedText = hide(text);
+        var redactedText = redact(text);
         if (redactedText == text)
         {
-            lines.Log(logLevel, eventId, state, exception, formatter);
+            inner.Log(logLevel, eventId, state, exception, formatter);
         }
         else
         {
-            lines.Log(logLevel, eventId, redactedText, null, (line, _) => line);
+            inner.Log(logLevel, eventId, redactedText, null, (line, _) => line);
         }
     }
 }

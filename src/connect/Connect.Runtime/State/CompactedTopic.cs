@@ -13,7 +13,7 @@ internal sealed partial class CompactedTopic : IStateLog
 {
     private readonly SharedTopic _topic;
 
-    /// <param name="partitions">How many a new topic gets.</param>
+    /// <param name="partitions">The partition count, used if the topic must be created.</param>
     /// <param name="apply">
     /// Called for every committed record in the order of its partition, by one thread at a time.
     /// </param>
@@ -56,7 +56,7 @@ internal sealed partial class CompactedTopic : IStateLog
     public Task CatchUpAsync(CancellationToken cancellation) => _topic.CatchUpAsync(cancellation);
 
     /// <inheritdoc/>
-    /// <exception cref="ClientException">The cluster does not take them.</exception>
+    /// <exception cref="ClientException">The cluster does not accept the records.</exception>
     public async Task<long> WriteAsync(
         IReadOnlyList<KeyValuePair<string, byte[]?>> records, CancellationToken cancellation)
     {

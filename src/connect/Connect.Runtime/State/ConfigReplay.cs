@@ -38,7 +38,8 @@ internal sealed class ConfigReplay
     private readonly Dictionary<string, TargetState> _targets = [];
 
     /// <summary>
-    /// Kept after their connector is deleted, because its tasks may still run when a new connector has the same name.
+    /// The last fencing record of each connector. An entry outlives its connector, because the old tasks may still be
+    /// running when a new connector is created with the same name.
     /// </summary>
     private readonly Dictionary<string, (int Tasks, long Version)> _fencings = [];
     private readonly Dictionary<string, SortedDictionary<int, ImmutableSortedDictionary<string, string?>>> _uncommitted = [];
@@ -80,7 +81,7 @@ internal sealed class ConfigReplay
 
         return CreateRecord(TargetPrefix + name, json =>
         {
-            // Workers before Kafka 3.5 know no stopped connectors, and pause them.
+            // Workers before Kafka 3.5 have no STOPPED state and read only this field, so write PAUSED for them.
             json.WriteString("state", target == TargetState.Started ? "STARTED" : "PAUSED");
             json.WriteString("state.v2", target.Value.ToString().ToUpperInvariant());
         });
@@ -303,8 +304,8 @@ internal sealed class ConfigReplay
             return;
         }
 
-        // Compaction may have removed a task's settings in favour of a change that was never committed. The connector
-        // then divides its work again.
+        // Compaction may have replaced a task's record with a later one that was never committed. In that case the
+        // connector gets no tasks, which makes it generate them again.
         var isComplete = Enumerable.Range(0, count).All(tasks.ContainsKey);
         var committedTasks = isComplete ? tasks.Values.Take(count) : [];
         _connectors = _connectors.SetItem(name, connector with { Tasks = [.. committedTasks], TasksVersion = offset });

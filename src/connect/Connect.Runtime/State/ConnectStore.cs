@@ -200,7 +200,8 @@ internal sealed class ConnectStore(MilenaClient client, ConnectOptions options, 
 
         var offsets = new OffsetTopic(client, options.OffsetTopic, logger, NotifyCommitted);
         var topics = new Topics(
-            new CompactedTopic(client, options.ConfigTopic, 1, _configs.Apply, NotifyConfigsChanged, logger),
+            new CompactedTopic(
+                client, options.ConfigTopic, partitions: 1, _configs.Apply, NotifyConfigsChanged, logger),
             offsets,
             new CompactedTopic(
                 client, options.StatusTopic, StatusPartitions, _statuses.Apply, _statusChanges.Notify, logger));

@@ -15,7 +15,7 @@ public enum TargetState
 }
 
 /// <summary>A connector as it is stored in the config topic.</summary>
-/// <param name="Settings">As the user gave them, without secrets from configuration providers.</param>
+/// <param name="Settings">The user's settings, with secret references still unresolved.</param>
 /// <param name="Tasks">The settings of each task, as the connector has divided the work.</param>
 internal sealed record ConnectorConfig(
     string Name, ImmutableSortedDictionary<string, string?> Settings, TargetState Target,
@@ -33,10 +33,12 @@ internal sealed record ConnectorConfig(
     /// </summary>
     public long FencedVersion { get; init; } = -1;
 
-    /// <summary>How many tasks may have written in transactions since then; 0 where there never were any.</summary>
+    /// <summary>
+    /// How many tasks may have written in transactions since the last fencing; 0 if the connector was never fenced.
+    /// </summary>
     public int FencedTasks { get; init; }
 
-    /// <summary>The connector as its first record created it, since the name was last free.</summary>
+    /// <summary>The configuration with which the connector was created, or last recreated.</summary>
     public ConnectorConfig? AsCreated { get; init; }
 
     /// <summary>The number of tasks that the REST API shows: none for a stopped connector.</summary>

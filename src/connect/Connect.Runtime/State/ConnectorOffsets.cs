@@ -14,18 +14,18 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     private readonly ISourceOffsets _workerOffsets;
     private readonly OffsetTopic? _connectorTopic;
 
-    public ConnectorOffsets(WorkerDependencies parts, IReadOnlyDictionary<string, string?> settings)
+    public ConnectorOffsets(WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings)
     {
-        _workerOffsets = parts.Offsets;
-        var topic = TopicOf(parts, settings);
-        if (topic != parts.OffsetTopic)
+        _workerOffsets = dependencies.Offsets;
+        var topic = TopicOf(dependencies, settings);
+        if (topic != dependencies.OffsetTopic)
         {
-            _connectorTopic = new OffsetTopic(parts.Client, topic, parts.Logs.CreateLogger("Milena.Connect"));
+            _connectorTopic = new OffsetTopic(dependencies.Client, topic, dependencies.Logs.CreateLogger("Milena.Connect"));
         }
     }
 
-    public static string TopicOf(WorkerDependencies parts, IReadOnlyDictionary<string, string?> settings) =>
-        settings.GetValueOrDefault(ExactlyOnce.OffsetsTopic) is { Length: > 0 } topic ? topic : parts.OffsetTopic;
+    public static string TopicOf(WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings) =>
+        settings.GetValueOrDefault(ExactlyOnce.OffsetsTopic) is { Length: > 0 } topic ? topic : dependencies.OffsetTopic;
 
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(
         string connector, IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation)
@@ -59,8 +59,8 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
         IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> offsets,
         CancellationToken cancellation)
     {
-        // Write to the workers' topic too, because the connector may later run without its own. Write there first,
-        // because a deleted offset must not reappear from there.
+        // Also write to the workers' topic, in case the connector later stops using its own. Write that topic first:
+        // it is the fallback, so an offset deleted only from the connector's topic would reappear.
         await _workerOffsets.WriteAsync(connector, offsets, cancellation);
         if (_connectorTopic is not null)
         {

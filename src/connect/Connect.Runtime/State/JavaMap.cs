@@ -31,7 +31,8 @@ internal static class JavaMap
     private const byte End = 0x78;
 
     /// <summary>
-    /// The handle of the class <c>byte[]</c>. The map's class and the map come before it, and the arrays after it.
+    /// The handle of the class <c>byte[]</c>. Handles start at 0x7E0000: the map's class and the map take the first
+    /// two, and the arrays follow this one.
     /// </summary>
     private const int ArrayClassHandle = 0x7E0002;
 
@@ -119,7 +120,7 @@ internal static class JavaMap
         }
     }
 
-    /// <param name="arrays">Those read so far, in the order of their handles.</param>
+    /// <param name="arrays">The arrays read so far, in the order of their handles.</param>
     private static byte[]? ReadArray(ref ReadOnlySpan<byte> bytes, List<byte[]> arrays)
     {
         switch (ReadBytes(ref bytes, 1)[0])

@@ -9,8 +9,8 @@ namespace Milena.Connect.Runtime;
 /// The offsets of a standalone worker's sources, in the file format of Kafka's standalone worker. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Each change writes a new file, renames it over the old one, and syncs both it and the folder. A crash leaves one of
-/// the two.
+/// Each change writes and syncs a temporary file, renames it over the old file, and syncs the folder. After a crash,
+/// either the old or the new content is intact.
 /// </remarks>
 internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
 {
@@ -20,14 +20,14 @@ internal sealed class OffsetFile : ISourceOffsets, IAsyncDisposable
     private readonly Lock _writeLock = new();
     private readonly string _path;
 
-    /// <summary>Keeps a second worker out, which would overwrite the offsets of this one.</summary>
+    /// <summary>Held open exclusively, so that a second worker cannot overwrite this worker's offsets.</summary>
     private readonly FileStream _lockFile;
     private Dictionary<string, byte[]> _storedOffsets = [];
     private bool _isClosed;
 
     private OffsetFile(string path)
     {
-        // Follow a link, because the rename would replace it.
+        // Resolve a symbolic link now. Otherwise saving would replace the link itself with a regular file.
         var file = new FileInfo(path);
         _path = file.LinkTarget is null ? path : file.ResolveLinkTarget(returnFinalTarget: true)!.FullName;
         _lockFile = new FileStream($"{_path}.lock", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);

@@ -112,8 +112,8 @@ internal sealed class OffsetReplay
     public KeyValuePair<string, byte[]?> CreateRecord(
         string connector, IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
-        // Reuse the existing key: another worker may have written its members in another order, and compaction keeps
-        // one record for each spelling.
+        // Reuse the existing key. Another worker may have ordered the JSON properties differently, and compaction would
+        // treat the two forms as different keys.
         var key = FindEntry(connector, partition)?.Key ?? FormatKey(connector, partition);
         if (offset is null)
         {

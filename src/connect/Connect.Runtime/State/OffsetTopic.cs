@@ -4,7 +4,7 @@ using Milena.Client;
 namespace Milena.Connect.Runtime;
 
 /// <summary>The offsets of sources in one topic. It is created, and read whole, when it is first needed.</summary>
-/// <remarks>Offsets of a transaction count when it is committed.</remarks>
+/// <remarks>Offsets written in a transaction become visible when the transaction commits.</remarks>
 internal sealed class OffsetTopic : ISourceOffsets, IAsyncDisposable
 {
     private const int Partitions = 25;

@@ -16,7 +16,7 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
     public ImmutableSortedDictionary<string, string> Notes { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>What holds up a job that runs; null if nothing does.</summary>
+    /// <summary>The failure that a running job is retrying; null if there is none.</summary>
     public Retrying? Retrying { get; init; }
 
     /// <summary>The records that the job has dropped; null for none.</summary>
@@ -30,8 +30,7 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
     public const string Unassigned = "UNASSIGNED";
 
     /// <summary>
-    /// Writes the member <c>retrying</c>, which the topic and the REST API have alike. A job that does not run retries
-    /// nothing.
+    /// Writes the <c>retrying</c> property if the job is running. The status topic and the REST API share its format.
     /// </summary>
     public void WriteRetrying(Utf8JsonWriter json)
     {
@@ -45,7 +44,7 @@ internal sealed record PluginStatus(string State, string Worker, string? Trace, 
         }
     }
 
-    /// <summary>Writes the member <c>droppedRecords</c>, which the topic and the REST API have alike.</summary>
+    /// <summary>Writes the <c>droppedRecords</c> property. The status topic and the REST API share its format.</summary>
     public void WriteDropped(Utf8JsonWriter json)
     {
         if (Dropped is not null)

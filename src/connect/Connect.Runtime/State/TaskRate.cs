@@ -5,7 +5,7 @@ namespace Milena.Connect.Runtime;
 /// <summary>
 /// The records per second that a task reads: the record <c>rate-task-NAME-INDEX</c> of the status topic.
 /// </summary>
-/// <remarks>It is no part of the task's status, so that a late write never overwrites a newer state.</remarks>
+/// <remarks>The rate has its own record, so that a late rate update cannot overwrite a newer task status.</remarks>
 internal sealed record TaskRate(string Worker, double RecordsPerSecond)
 {
     public const string Prefix = "rate-task-";

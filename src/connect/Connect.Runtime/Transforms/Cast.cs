@@ -90,10 +90,10 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
             var map = AsMap(data, Purpose).ToDictionary();
             foreach (var (name, fieldType) in _fieldTypes)
             {
-                map[name] = CastField(name, fieldType, null, map.GetValueOrDefault(name));
+                map[name] = CastField(name, fieldType, schema: null, map.GetValueOrDefault(name));
             }
 
-            return ReplaceData(record, null, map);
+            return ReplaceData(record, schema: null, map);
         }
 
         var outputSchema = DeriveSchema(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfListed)] });
@@ -132,7 +132,8 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
     }
 
     /// <summary>
-    /// A time outside .NET's range is held as a number, so the schema decides whether it is written as a time.
+    /// Casts a value. A date or time outside .NET's range is held as a number, so a cast to string uses the schema to
+    /// recognize it and format it as a time.
     /// </summary>
     private static object? CastToType(SchemaType type, Schema? schema, object? value)
     {
@@ -180,10 +181,10 @@ public abstract class Cast(bool isKey) : DataTransform(isKey)
         new(type) { IsOptional = old.IsOptional, Default = ValueCaster.To(type, old.Default) };
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.Cast$Key")]
 public sealed class CastKey() : Cast(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.Cast$Value")]
 public sealed class CastValue() : Cast(isKey: false);

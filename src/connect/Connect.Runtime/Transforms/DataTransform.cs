@@ -49,7 +49,7 @@ public abstract class DataTransform(bool isKey) : Transform
     private protected static DataException CreateFieldError(string name, DataException error) =>
         new($"In the field '{name}': {error.Message}", error);
 
-    /// <exception cref="DataException">The data are something else.</exception>
+    /// <exception cref="DataException">The data has a different type.</exception>
     private protected static Struct AsStruct(object? data, string purpose) =>
         data as Struct ?? throw new DataException(
             $"Data with a schema has to be a struct for {purpose}, and this is {data?.GetType().Name ?? "null"}.");

@@ -41,10 +41,10 @@ public abstract class Drop(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("io.confluent.connect.transforms.Drop$Key")]
 public sealed class DropKey() : Drop(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("io.confluent.connect.transforms.Drop$Value")]
 public sealed class DropValue() : Drop(isKey: false);

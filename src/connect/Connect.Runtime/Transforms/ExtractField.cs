@@ -44,7 +44,7 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
                 data = data is null ? null : AsMap(data, Purpose).GetValueOrDefault(step);
             }
 
-            return ReplaceData(record, null, data);
+            return ReplaceData(record, schema: null, data);
         }
 
         foreach (var step in _path)
@@ -63,10 +63,10 @@ public abstract class ExtractField(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.ExtractField$Key")]
 public sealed class ExtractFieldKey() : ExtractField(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.ExtractField$Value")]
 public sealed class ExtractFieldValue() : ExtractField(isKey: false);

@@ -129,7 +129,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         var routed = record with { Headers = [.. record.Headers, .. addedHeaders], Topic = ChooseTopic(record, row) };
         if (isDeleted && _deleteMode == DeletedRows.Empty)
         {
-            return ReplaceData(routed, null, null);
+            return ReplaceData(routed, schema: null, data: null);
         }
 
         if (_addedFields.Count == 0 && _deleteMode != DeletedRows.Rewrite)
@@ -141,7 +141,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         return ReplaceData(routed, extendedSchema, ExtendRow(extendedSchema, row, envelope, isDeleted));
     }
 
-    /// <summary>A tombstone has no envelope, so only the operation header can be added: its row was deleted.</summary>
+    /// <summary>Adds only the operation header, with "d" for delete, because a tombstone has no envelope.</summary>
     private ConnectRecord AddTombstoneHeaders(ConnectRecord tombstone)
     {
         var operationHeaders = _addedHeaders

@@ -10,7 +10,7 @@ internal static class FieldPath
 {
     private const char Quote = '`';
 
-    /// <exception cref="ConfigException">A backtick has no end.</exception>
+    /// <exception cref="ConfigException">A backtick is not closed.</exception>
     public static IReadOnlyList<string> Parse(string text)
     {
         var steps = new List<string>();
@@ -34,8 +34,8 @@ internal static class FieldPath
     }
 
     /// <summary>
-    /// A quoted name ends with a backtick before a dot or the end. A backslash before a backtick makes it a letter of
-    /// the name.
+    /// Reads a name in backticks. A backtick closes the name only if a dot or the end of the text follows it. A
+    /// backslash escapes a backtick.
     /// </summary>
     private static string ReadQuotedName(string text, ref int position)
     {
@@ -50,6 +50,7 @@ internal static class FieldPath
             }
             else if (text[i] == Quote && next is null or '.')
             {
+                // Skip the closing backtick and the dot.
                 position = i + 2;
                 return name.ToString();
             }

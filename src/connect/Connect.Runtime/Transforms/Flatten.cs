@@ -37,7 +37,7 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
         {
             var map = new Dictionary<object, object?>();
             FlattenMap(AsMap(data, Purpose), "", map);
-            return ReplaceData(record, null, map);
+            return ReplaceData(record, schema: null, map);
         }
 
         var input = AsStruct(data, Purpose);
@@ -118,10 +118,10 @@ public abstract class Flatten(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.Flatten$Key")]
 public sealed class FlattenKey() : Flatten(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.Flatten$Value")]
 public sealed class FlattenValue() : Flatten(isKey: false);

@@ -70,7 +70,7 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
         }
 
         var remainder = map.Where(pair => pair.Key is not string name || !_fields.Contains(name)).ToDictionary();
-        return ReplaceData(record, null, remainder);
+        return ReplaceData(record, schema: null, remainder);
     }
 
     private ConnectRecord ApplyToStruct(ConnectRecord record, Schema schema, Struct input)
@@ -105,10 +105,10 @@ public abstract class HeaderFrom(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.HeaderFrom$Key")]
 public sealed class HeaderFromKey() : HeaderFrom(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.HeaderFrom$Value")]
 public sealed class HeaderFromValue() : HeaderFrom(isKey: false);

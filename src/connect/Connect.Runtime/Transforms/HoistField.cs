@@ -25,20 +25,20 @@ public abstract class HoistField(bool isKey) : DataTransform(isKey)
         var data = GetData(record);
         if (GetSchema(record) is not { } schema)
         {
-            return ReplaceData(record, null, new Dictionary<object, object?> { [_name] = data });
+            return ReplaceData(record, schema: null, new Dictionary<object, object?> { [_name] = data });
         }
 
         var wrapperSchema = DeriveSchema(schema, CreateWrapperSchema);
         return ReplaceData(record, wrapperSchema, new Struct(wrapperSchema) { [_name] = data });
     }
 
-    private Schema CreateWrapperSchema(Schema schema) => Schema.OfStruct(null, new Field(_name, schema));
+    private Schema CreateWrapperSchema(Schema schema) => Schema.OfStruct(name: null, new Field(_name, schema));
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.HoistField$Key")]
 public sealed class HoistFieldKey() : HoistField(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.HoistField$Value")]
 public sealed class HoistFieldValue() : HoistField(isKey: false);

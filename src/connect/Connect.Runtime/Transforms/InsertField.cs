@@ -84,7 +84,7 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
                 }
             }
 
-            return ReplaceData(record, null, map);
+            return ReplaceData(record, schema: null, map);
         }
 
         var input = AsStruct(data, Purpose);
@@ -119,10 +119,10 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.InsertField$Key")]
 public sealed class InsertFieldKey() : InsertField(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.InsertField$Value")]
 public sealed class InsertFieldValue() : InsertField(isKey: false);

@@ -53,7 +53,7 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
                 map[field] = MaskValue(field, map.GetValueOrDefault(field));
             }
 
-            return ReplaceData(record, null, map);
+            return ReplaceData(record, schema: null, map);
         }
 
         var input = AsStruct(data, Purpose);
@@ -68,7 +68,8 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
             }
             else if (LogicalTypes.IsWide(type, value))
             {
-                // The time is held as a number, but zero is within .NET's range and must become the logical type.
+                // An out-of-range time is held as a number. Its mask, zero, is in range, so it must be converted to the
+                // .NET date or time type.
                 var zero = value is int ? (object)0 : 0L;
                 result[name] = LogicalValues.ToLogical(type, zero);
             }
@@ -139,10 +140,10 @@ public abstract class MaskField(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.MaskField$Key")]
 public sealed class MaskFieldKey() : MaskField(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.MaskField$Value")]
 public sealed class MaskFieldValue() : MaskField(isKey: false);

@@ -62,7 +62,7 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
                 }
             }
 
-            return ReplaceData(record, null, map);
+            return ReplaceData(record, schema: null, map);
         }
 
         var input = AsStruct(data, Purpose);
@@ -95,10 +95,10 @@ public abstract class ReplaceField(bool isKey) : DataTransform(isKey)
     private string GetOutputName(string name) => _renames.GetValueOrDefault(name, name);
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.ReplaceField$Key")]
 public sealed class ReplaceFieldKey() : ReplaceField(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.ReplaceField$Value")]
 public sealed class ReplaceFieldValue() : ReplaceField(isKey: false);

@@ -61,10 +61,10 @@ public abstract class SetSchemaMetadata(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.SetSchemaMetadata$Key")]
 public sealed class SetSchemaMetadataKey() : SetSchemaMetadata(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.SetSchemaMetadata$Value")]
 public sealed class SetSchemaMetadataValue() : SetSchemaMetadata(isKey: false);

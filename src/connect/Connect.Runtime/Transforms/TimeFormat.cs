@@ -3,7 +3,9 @@ using Milena.Patterns;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>A format of Java's <c>SimpleDateFormat</c> for times in UTC, with Connect's exceptions.</summary>
+/// <summary>
+/// Formats and parses UTC times with a Java <c>SimpleDateFormat</c> pattern. Errors become Connect exceptions.
+/// </summary>
 internal sealed class TimeFormat
 {
     private readonly string _format;

@@ -11,7 +11,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     private const string Precision = "unix.precision";
     private const string Purpose = "converting a time";
 
-    /// <summary>Stands for nanoseconds, which are shorter than a tick.</summary>
+    /// <summary>A sentinel for nanoseconds, which cannot be expressed as a whole number of ticks.</summary>
     private const long NanosecondUnit = 0;
 
     private static readonly Dictionary<string, long> TicksByUnit = new(StringComparer.OrdinalIgnoreCase)
@@ -88,7 +88,7 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
         {
             var map = AsMap(data, Purpose).ToDictionary();
             map[_field] = ConvertField(null, map.GetValueOrDefault(_field));
-            return ReplaceData(record, null, map);
+            return ReplaceData(record, schema: null, map);
         }
 
         var outputSchema = DeriveSchema(schema, old => old with { Fields = [.. old.Fields.Select(RetypeIfSelected)] });
@@ -222,10 +222,10 @@ public abstract class TimestampConverter(bool isKey) : DataTransform(isKey)
     }
 }
 
-/// <summary>For keys.</summary>
+/// <summary>Applies the transform to record keys.</summary>
 [Plugin("org.apache.kafka.connect.transforms.TimestampConverter$Key")]
 public sealed class TimestampConverterKey() : TimestampConverter(isKey: true);
 
-/// <summary>For values.</summary>
+/// <summary>Applies the transform to record values.</summary>
 [Plugin("org.apache.kafka.connect.transforms.TimestampConverter$Value")]
 public sealed class TimestampConverterValue() : TimestampConverter(isKey: false);

@@ -4,7 +4,7 @@ using Milena.Patterns;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>A Java regular expression for the names of topics, with Connect's exceptions.</summary>
+/// <summary>A Java regular expression for topic names. Matching errors become Connect exceptions.</summary>
 /// <exception cref="FormatException">The pattern is invalid.</exception>
 internal sealed class TopicPattern(string pattern)
 {

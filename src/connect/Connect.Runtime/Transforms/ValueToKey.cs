@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connect.Runtime.Transforms;
 
-/// <summary>Makes a key of fields of the value.</summary>
+/// <summary>Builds a record's key from selected fields of its value.</summary>
 [Plugin("org.apache.kafka.connect.transforms.ValueToKey")]
 public sealed class ValueToKey() : DataTransform(isKey: false)
 {
@@ -52,6 +52,6 @@ public sealed class ValueToKey() : DataTransform(isKey: false)
     {
         var keyFields = _fields.Select(
             field => valueSchema.FieldOf(field) ?? throw new DataException($"The value has no field '{field}'."));
-        return Schema.OfStruct(null, [.. keyFields]);
+        return Schema.OfStruct(name: null, [.. keyFields]);
     }
 }

@@ -5,10 +5,10 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>The metrics of workers, for OpenTelemetry: <c>AddMeter(ConnectMetrics.Name)</c>.</summary>
 /// <remarks>
-/// Each instrument is named after a metric of Kafka's worker and the group that it stands in there:
+/// Each instrument is named after the equivalent Kafka metric and its metric group. For example,
 /// <c>source-record-write-total</c> of <c>source-task-metrics</c> is
 /// <c>kafka.connect.source-task.source-record-write-total</c>, which Prometheus shows as
-/// <c>kafka_connect_source_task_source_record_write_total</c>. Averages and maxima of Kafka's are histograms.
+/// <c>kafka_connect_source_task_source_record_write_total</c>. Histograms replace Kafka's average and maximum metrics.
 /// </remarks>
 public static class ConnectMetrics
 {
@@ -78,28 +78,28 @@ public static class ConnectMetrics
     internal static void CountJob(JobId job, int change)
     {
         var counter = job.Task is null ? Connectors : Tasks;
-        counter.Add(change, CreateTags(job.Connector, null));
+        counter.Add(change, CreateTags(job.Connector, task: null));
     }
 
     internal static void CountStartAttempt(JobId job)
     {
         var starts = job.Task is null ? ConnectorStarts : TaskStarts;
-        starts.Attempts.Add(1, CreateTags(job.Connector, null));
+        starts.Attempts.Add(1, CreateTags(job.Connector, task: null));
     }
 
     internal static void CountStartResult(JobId job, bool hasFailed)
     {
         var starts = job.Task is null ? ConnectorStarts : TaskStarts;
         var counter = hasFailed ? starts.Failures : starts.Successes;
-        counter.Add(1, CreateTags(job.Connector, null));
+        counter.Add(1, CreateTags(job.Connector, task: null));
     }
 
-    internal static void RecordPoll(TaskSetup task, int records, TimeSpan took)
+    internal static void RecordPoll(TaskSetup task, int records, TimeSpan duration)
     {
         var tags = CreateTags(task.Connector, task.Index);
         PolledRecords.Add(records, tags);
         BatchSize.Record(records, tags);
-        PollTime.Record(took.TotalMilliseconds, tags);
+        PollTime.Record(duration.TotalMilliseconds, tags);
     }
 
     internal static void CountWritten(TaskSetup task) => WrittenRecords.Add(1, CreateTags(task.Connector, task.Index));
@@ -107,16 +107,16 @@ public static class ConnectMetrics
     internal static void CountRead(TaskSetup task, int records) =>
         ReadRecords.Add(records, CreateTags(task.Connector, task.Index));
 
-    internal static void RecordPut(TaskSetup task, int records, TimeSpan took)
+    internal static void RecordPut(TaskSetup task, int records, TimeSpan duration)
     {
         var tags = CreateTags(task.Connector, task.Index);
         PutRecords.Add(records, tags);
         BatchSize.Record(records, tags);
-        PutTime.Record(took.TotalMilliseconds, tags);
+        PutTime.Record(duration.TotalMilliseconds, tags);
     }
 
-    internal static void RecordCommitted(TaskSetup task, TimeSpan took) =>
-        CommitTime.Record(took.TotalMilliseconds, CreateTags(task.Connector, task.Index));
+    internal static void RecordCommitted(TaskSetup task, TimeSpan duration) =>
+        CommitTime.Record(duration.TotalMilliseconds, CreateTags(task.Connector, task.Index));
 
     internal static void RecordCommitFailed(TaskSetup task) =>
         FailedCommits.Add(1, CreateTags(task.Connector, task.Index));

@@ -22,20 +22,20 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     private readonly bool _writesInTransactions;
 
     /// <exception cref="ConfigException">There is no such connector, or a setting is missing or wrong.</exception>
-    public ConnectorJob(ConnectorConfig config, WorkerDependencies parts, ConnectStore store)
+    public ConnectorJob(ConnectorConfig config, WorkerDependencies dependencies, ConnectStore store)
     {
         _config = config;
-        _dependencies = parts;
+        _dependencies = dependencies;
         _store = store;
-        var job = new JobId(config.Name, null);
-        parts.Secrets.Set(job, new ConnectorSecrets(config.Settings, parts).CreateRedactor());
-        _settings = parts.Resolve(config.Settings);
-        _shutdownTimeout = WorkerTimes.ReadShutdownTimeout(parts.WorkerSettings);
-        var plugin = ConnectorSettings.GetConnectorPlugin(config.Name, _settings, parts.Plugins);
+        var job = new JobId(config.Name, Task: null);
+        dependencies.Secrets.Set(job, new ConnectorSecrets(config.Settings, dependencies).CreateRedactor());
+        _settings = dependencies.Resolve(config.Settings);
+        _shutdownTimeout = WorkerTimes.ReadShutdownTimeout(dependencies.WorkerSettings);
+        var plugin = ConnectorSettings.GetConnectorPlugin(config.Name, _settings, dependencies.Plugins);
         _connector = plugin.Create<Connector>();
-        _writesInTransactions = plugin.Kind == PluginKind.Source && ExactlyOnce.IsEnabled(parts.WorkerSettings);
-        Logger = parts.Secrets.CreateRedactingLogger(job, parts.Logs.CreateLogger($"Milena.Connect.{config.Name}"));
-        _drops = new DropLog(job, parts, Logger);
+        _writesInTransactions = plugin.Kind == PluginKind.Source && ExactlyOnce.IsEnabled(dependencies.WorkerSettings);
+        Logger = dependencies.Secrets.CreateRedactingLogger(job, dependencies.Logs.CreateLogger($"Milena.Connect.{config.Name}"));
+        _drops = new DropLog(job, dependencies, Logger);
     }
 
     public string ConnectorName => _config.Name;
@@ -53,10 +53,10 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
     }
 
     public void Tell(string subject, string? sentence) =>
-        _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: false);
+        _dependencies.SetNote(new JobId(_config.Name, Task: null), subject, sentence, isFailure: false);
 
     public void TellTrouble(string subject, string? sentence) =>
-        _dependencies.SetNote(new JobId(_config.Name, null), subject, sentence, isFailure: true);
+        _dependencies.SetNote(new JobId(_config.Name, Task: null), subject, sentence, isFailure: true);
 
     public void ReportDropped(string position, string cause, long count = 1) =>
         _drops.Add(new DropCause(cause, Position: position), count);
@@ -70,8 +70,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         await using var _ = stopping.Register(() => _abandoning.CancelAfter(_shutdownTimeout));
         CheckFolders();
         ReportUnknownKeys();
-        // Tasks wait for the fencing. Do it here too, in case the worker that divided the work was killed before it
-        // fenced.
+        // Tasks do not start until their predecessors are fenced. Fence on startup too, in case a worker crashed after
+        // writing the task configurations but before fencing.
         await FenceZombieTasksAsync(stopping);
         await CallPluginAsync(
             async () => await _connector.StartAsync(this, _connector.Config.Parse(_settings), stopping));
@@ -145,12 +145,12 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
         var stored = _store.Connectors.GetValueOrDefault(_config.Name);
         if (stored is null || stored.Version != _config.Version)
         {
-            // The connector is deleted, or has newer settings whose own run writes the tasks.
+            // The connector was deleted, or has newer settings. The instance started for those will write the tasks.
             return;
         }
 
-        // Tasks also read the connector's settings, so write the tasks after every change of these, which restarts
-        // them.
+        // Tasks also read the connector's settings. After these change, rewrite even unchanged task configurations,
+        // because the write restarts the tasks.
         var haveSettingsChanged = stored.TasksVersion < stored.Version;
         if (haveSettingsChanged || !AreTasksEqual(stored.Tasks, tasks))
         {
@@ -165,8 +165,8 @@ internal sealed partial class ConnectorJob : IJob, IConnectorContext
             : Task.CompletedTask;
 
     /// <summary>
-    /// Most connectors copy their settings into those of their tasks. The topic gets the references to secrets, and not
-    /// the secrets.
+    /// Replaces resolved secrets with their original references, so that the secrets do not reach the config topic.
+    /// Most connectors copy their resolved settings into their tasks' settings.
     /// </summary>
     private Dictionary<string, string?> RestoreSecretReferences(IReadOnlyDictionary<string, string?> task)
     {

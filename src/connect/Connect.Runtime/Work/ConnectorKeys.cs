@@ -10,21 +10,23 @@ namespace Milena.Connect.Runtime;
 /// Finds the keys of a connector that nothing reads: neither the worker, nor the connector, its converters, transforms
 /// or clients.
 /// </summary>
-/// <remarks>They are warnings, and not errors: Kafka's worker accepts them, and so do released versions.</remarks>
+/// <remarks>Unknown keys are only warnings, because Kafka's worker and earlier Milena releases accept them.</remarks>
 public static class ConnectorKeys
 {
     /// <summary>The subject of the note in a connector's status.</summary>
     internal const string Subject = "ignored settings";
 
-    /// <summary>Bounds the status, and the time to find the nearest keys.</summary>
+    /// <summary>Limits the size of the status, and the time spent on spelling suggestions.</summary>
     private const int MaxWarnings = 50;
 
-    /// <summary>The last three are in responses, which users save and send again.</summary>
+    /// <summary>
+    /// The properties allowed in a create request. <c>tasks</c>, <c>type</c> and <c>warnings</c> come from responses,
+    /// which users save and send back.
+    /// </summary>
     private static readonly string[] RequestMembers = ["name", "config", "initial_state", "tasks", "type", "warnings"];
 
     /// <summary>
-    /// Configurations from Java's connectors have these. They are about licences and classes, so nothing is lost
-    /// without them.
+    /// Keys in the configurations of Java connectors that are safe to ignore: they concern licences and Java classes.
     /// </summary>
     private static readonly string[] JavaOnlyKeys = ["confluent.license", "confluent.topic.*", "task.class"];
 
@@ -43,7 +45,7 @@ public static class ConnectorKeys
     ];
 
     /// <summary>
-    /// A warning for each member beside <c>config</c> that a request to create a connector does not have.
+    /// Returns a warning for each unknown top-level property in a request to create a connector.
     /// </summary>
     public static IEnumerable<ConfigProblem> CheckRequest(JsonElement request)
     {
@@ -52,8 +54,8 @@ public static class ConnectorKeys
     }
 
     /// <summary>
-    /// The warnings, each with its key. They include the worker's keys for a converter that the connector takes from
-    /// it.
+    /// Returns a warning for each unknown key. If the connector inherits a converter from the worker, the worker's keys
+    /// for that converter are checked too.
     /// </summary>
     internal static IReadOnlyList<ConfigProblem> Check(
         Connector connector,
@@ -167,7 +169,9 @@ public static class ConnectorKeys
         };
     }
 
-    /// <summary>Any key counts as known for a plug-in that is missing or broken. That is an error already.</summary>
+    /// <summary>
+    /// Lists a plug-in's keys. Returns a wildcard for a missing or broken plug-in, which is already reported as an error.
+    /// </summary>
     private static IEnumerable<string> ListPluginKeys(
         PluginCatalog plugins, PluginKind kind, string type, IReadOnlyDictionary<string, string?> pluginSettings)
     {

@@ -1,13 +1,14 @@
 namespace Milena.Connect.Runtime;
 
-/// <summary>Why a job that runs moves no records, and since when.</summary>
+/// <summary>Why a running job is making no progress, and since when.</summary>
 /// <param name="HasFailed">
-/// Whether the reason is the failure after which the job has restarted: its trace, without the stack frames.
+/// True if the job failed and was restarted. The reason is then the exception's text without the stack frames.
 /// </param>
 internal sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFailed);
 
 /// <summary>
-/// Tracks what holds up this worker's jobs, and shows the oldest lasting failure of each job in its status.
+/// Tracks the ongoing failures of this worker's jobs, and shows each job's oldest one in its status. A job has at most
+/// one failure per subject, which is a key that names the failing activity.
 /// </summary>
 /// <remarks>
 /// Kafka has no state for this: a task whose database is unreachable stays RUNNING. So the status gets an additional
@@ -18,13 +19,24 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     /// <summary>A failure that passes sooner is not shown: one failed call is normal.</summary>
     private static readonly TimeSpan DefaultReportDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>The subject of a job that has failed and restarts by itself. It outlasts the job's runs.</summary>
-    /// <remarks>The worker's own subjects begin with a zero, so that no plug-in has the same.</remarks>
+    /// <summary>The subject for a job that failed and restarts automatically. It persists across restarts.</summary>
+    /// <remarks>The worker's subjects begin with a NUL character, so that they cannot collide with a plug-in's.</remarks>
     public const string Restarts = "\0restarts";
 
-    /// <summary>The worker's subjects for what a task repeats, or waits for.</summary>
-    public const string Calls = "\0calls", Records = "\0records", Reads = "\0reads", Commits = "\0commits", Hangs =
-        "\0hangs";
+    /// <summary>The subject for a poll or put that is being retried.</summary>
+    public const string Calls = "\0calls";
+
+    /// <summary>The subject for a conversion or transform that is being retried.</summary>
+    public const string Records = "\0records";
+
+    /// <summary>The subject for a sink that cannot read its topics.</summary>
+    public const string Reads = "\0reads";
+
+    /// <summary>The subject for a sink that cannot flush before a commit.</summary>
+    public const string Commits = "\0commits";
+
+    /// <summary>The subject for a batch or plug-in call that takes too long.</summary>
+    public const string Hangs = "\0hangs";
 
     /// <summary>The subject of records that the brokers have not acknowledged.</summary>
     public const string Writes = "\0writes";
@@ -67,7 +79,7 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
                 failures[subject] = failure;
                 failure.Timer = time.CreateTimer(
                     _ => ShowIfStillActive(job, failure),
-                    null,
+                    state: null,
                     timeout ?? DefaultReportDelay,
                     Timeout.InfiniteTimeSpan);
             }
@@ -81,8 +93,8 @@ internal sealed class FailureTracker(StatusPublisher publisher, TimeProvider tim
     }
 
     /// <summary>
-    /// Ends the failures of a run that has ended, with their notes: the next run does not know them, and could not end
-    /// them.
+    /// Clears a job's failures and their status notes when a run ends. The next run does not know about them, so it
+    /// would never clear them.
     /// </summary>
     public void EndRun(JobId job)
     {

@@ -18,7 +18,7 @@ internal interface IJob : IAsyncDisposable
     /// <summary>The version of its plug-in; null before it is known.</summary>
     string? Version { get; }
 
-    /// <summary>May change at any time, and before the start.</summary>
+    /// <summary>Pauses or resumes the job. It may be set at any time, even before the job starts.</summary>
     bool IsPaused { set; }
 
     /// <param name="started">Called when the job has started.</param>

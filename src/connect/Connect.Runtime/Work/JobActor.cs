@@ -10,7 +10,8 @@ namespace Milena.Connect.Runtime;
 internal sealed partial class JobActor : ReceiveActor
 {
     /// <summary>
-    /// A job that has restarted by itself counts as retrying until it has run this long: most failures recur at once.
+    /// After an automatic restart, a job is shown as retrying until it has run this long, because most failures recur
+    /// immediately.
     /// </summary>
     private static readonly TimeSpan Probation = TimeSpan.FromSeconds(15);
 
@@ -63,7 +64,7 @@ internal sealed partial class JobActor : ReceiveActor
         _probationTimer?.Cancel();
         _drops.End(_id);
         _failureTracker.EndRun(_id);
-        _failureTracker.Set(_id, FailureTracker.Restarts, null);
+        _failureTracker.Set(_id, FailureTracker.Restarts, reason: null);
         if (_run is { } run)
         {
             CancelRun(run);
@@ -87,7 +88,8 @@ internal sealed partial class JobActor : ReceiveActor
 
     private void OnRestartRequested(Restart restart)
     {
-        if (!restart.OnlyFailed || _run is null)
+        var hasFailed = _run is null;
+        if (!restart.OnlyFailed || hasFailed)
         {
             _publisher.Set(_id, PluginStatus.Restarting);
             ResetAndRestart();
@@ -112,7 +114,7 @@ internal sealed partial class JobActor : ReceiveActor
     {
         if (proven.Run == _run)
         {
-            _failureTracker.Set(_id, FailureTracker.Restarts, null);
+            _failureTracker.Set(_id, FailureTracker.Restarts, reason: null);
         }
     }
 
@@ -136,12 +138,12 @@ internal sealed partial class JobActor : ReceiveActor
                 ended => EndsWithError(_logger, ended.Exception!.GetBaseException(), _id),
                 TaskContinuationOptions.OnlyOnFaulted);
 
-    /// <summary>Restarts at a user's wish, and forgets earlier failures and recent drops.</summary>
+    /// <summary>Restarts after a request or configuration change, and clears earlier failures and recent drops.</summary>
     private void ResetAndRestart()
     {
         _failureCount = 0;
         _drops.ClearRecent(_id);
-        _failureTracker.Set(_id, FailureTracker.Restarts, null);
+        _failureTracker.Set(_id, FailureTracker.Restarts, reason: null);
         ReplaceRun();
     }
 
@@ -260,6 +262,7 @@ internal sealed partial class JobActor : ReceiveActor
 
     private sealed record Started(Run Run);
 
+    /// <summary>A restarted run has survived its probation period.</summary>
     private sealed record Proven(Run Run);
 
     private sealed record Ended(Run Run, Exception? Failure);

@@ -3,7 +3,7 @@ using Milena.Platform;
 namespace Milena.Connect.Runtime;
 
 /// <summary>Keeps the counts of dropped records of this worker's jobs, and copies them into their statuses.</summary>
-/// <remarks>A status is a record in a topic, so it follows its counter by a timer and not at each drop.</remarks>
+/// <remarks>Each status update writes a record to a topic, so the counts are published on a timer.</remarks>
 internal sealed class JobDrops : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
@@ -54,7 +54,8 @@ internal sealed class JobDrops : IDisposable
     }
 
     /// <summary>
-    /// Writes a job's last count. A later one would overwrite the status that the job's next worker writes.
+    /// Publishes a job's final count and stops tracking it, so that this worker cannot overwrite the status that the
+    /// job's next worker writes.
     /// </summary>
     public void End(JobId job)
     {
@@ -87,7 +88,7 @@ internal sealed class JobDrops : IDisposable
 
         if (report.Recent == 0)
         {
-            // Without recent drops, good records must not change the status.
+            // Omit the read count, so that a healthy job's status is not rewritten whenever it reads records.
             report = report with { RecentRead = 0 };
         }
 

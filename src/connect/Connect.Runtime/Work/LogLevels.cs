@@ -8,8 +8,8 @@ namespace Milena.Connect.Runtime;
 /// it.
 /// </summary>
 /// <param name="logs">Receives the log lines. Its own minimum level still applies.</param>
-/// <param name="least">The initial level; null for the level of <paramref name="logs"/>.</param>
-internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerFactory
+/// <param name="initialLevel">The initial level; null for the level of <paramref name="logs"/>.</param>
+internal sealed class LogLevels(ILoggerFactory logs, LogLevel? initialLevel) : ILoggerFactory
 {
     public const string Root = "root";
 
@@ -31,7 +31,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
 
     private readonly ConcurrentDictionary<string, (LogLevel Level, long ModifiedMs)> _overrides = [];
     private readonly ConcurrentDictionary<string, Adjustable> _loggers = [];
-    private readonly LogLevel _minLevel = least ?? ProbeMinLevel(logs);
+    private readonly LogLevel _minLevel = initialLevel ?? ProbeMinLevel(logs);
 
     /// <summary>All loggers that exist or were given a level, ordered by name.</summary>
     public IEnumerable<string> Loggers =>
@@ -61,7 +61,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         return null;
     }
 
-    /// <returns>The loggers that have another level now.</returns>
+    /// <returns>The loggers whose level has changed.</returns>
     public IReadOnlyList<string> Set(string logger, LogLevel level)
     {
         var previousLevels = Loggers.Append(logger)
@@ -129,7 +129,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         _ => logger.Length,
     };
 
-    private sealed class Adjustable(string name, ILogger lines) : ILogger
+    private sealed class Adjustable(string name, ILogger inner) : ILogger
     {
         private volatile int _level;
 
@@ -142,10 +142,10 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         }
 
         public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => lines.BeginScope(state);
+            where TState : notnull => inner.BeginScope(state);
 
         public bool IsEnabled(LogLevel logLevel) =>
-            logLevel >= Least && logLevel != LogLevel.None && lines.IsEnabled(logLevel);
+            logLevel >= Least && logLevel != LogLevel.None && inner.IsEnabled(logLevel);
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -156,7 +156,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? least) : ILoggerF
         {
             if (IsEnabled(logLevel))
             {
-                lines.Log(logLevel, eventId, state, exception, formatter);
+                inner.Log(logLevel, eventId, state, exception, formatter);
             }
         }
     }

@@ -1,8 +1,8 @@
 namespace Milena.Connect.Runtime;
 
 /// <summary>
-/// Measures a task's records per second over the last minute. Each change of the result costs a write, so it changes
-/// seldom.
+/// Measures a task's records per second over the last minute. The reported rate is updated only rarely, because each
+/// update is written to the status topic.
 /// </summary>
 internal sealed class RateMeter(TimeProvider time)
 {

@@ -4,9 +4,11 @@ using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
-/// <summary>This worker's membership in its group, which decides the slots that it owns.</summary>
+/// <summary>
+/// This worker's membership in the worker group, which assigns it <see cref="Slots"/> and thereby the jobs to run.
+/// </summary>
 /// <param name="own">Called with newly assigned slots.</param>
-/// <param name="release">Called with revoked slots. No other worker gets them before it has completed.</param>
+/// <param name="release">Called with revoked slots. They are not reassigned until this callback completes.</param>
 internal sealed partial class SlotMember(
     MilenaClient client,
     ConnectOptions options,

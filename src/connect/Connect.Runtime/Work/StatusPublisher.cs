@@ -38,7 +38,7 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         _statuses.Where(job => job.Key.Task is not null && job.Value.State == PluginStatus.Running)
             .Select(job => job.Key);
 
-    /// <summary>The state that this worker has last given a job, written or not; null for none.</summary>
+    /// <summary>The last state that this worker set for a job, even if not yet written; null if it set none.</summary>
     public string? StateOf(JobId job) => _statuses.GetValueOrDefault(job)?.State;
 
     public void Set(JobId job, string state, string? trace = null, string? version = null)
@@ -80,7 +80,7 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         }
     }
 
-    /// <summary>Does nothing before the job has a state, because it would seem to run.</summary>
+    /// <summary>Does nothing if the job has no status yet, because creating one would show the job as RUNNING.</summary>
     public void SetDropped(JobId job, DropReport? dropped)
     {
         lock (_statusLock)
@@ -99,16 +99,16 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
         {
             _statuses.TryRemove(job, out _);
             Secrets.Forget(job);
-            Post(StatusReplay.CreateStatusRecord(job.Connector, job.Task, null, _generation));
+            Post(StatusReplay.CreateStatusRecord(job.Connector, job.Task, status: null, _generation));
         }
     }
 
-    /// <summary>Notes a topic of a connector, once.</summary>
+    /// <summary>Records that a connector uses a topic. Only the first call for each topic writes a record.</summary>
     public void UseTopic(string connector, string topic)
     {
         if (_topics.TryAdd((connector, topic), true))
         {
-            Post(StatusReplay.CreateTopicRecord(connector, topic, 0, time.GetUtcNow()));
+            Post(StatusReplay.CreateTopicRecord(connector, topic, task: 0, time.GetUtcNow()));
         }
     }
 
@@ -124,8 +124,8 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     }
 
     /// <summary>
-    /// Completes when all earlier statuses are written, or after a timeout: other workers are waiting to take over this
-    /// worker's jobs.
+    /// Waits until all pending statuses are written. The wait is limited because other workers are waiting to take over
+    /// this worker's jobs.
     /// </summary>
     public async Task FlushAsync(TimeSpan timeout)
     {
@@ -150,15 +150,15 @@ internal sealed partial class StatusPublisher(ConnectStore store, string worker,
     }
 
     /// <summary>
-    /// Takes a lock, because a plug-in and its actor change a status at once, and the older status must not be written
-    /// last.
+    /// Changes a status and queues it under one lock. A plug-in and its actor may update a status concurrently, and the
+    /// older version must not be written last.
     /// </summary>
     private void UpdateStatus(JobId job, Func<PluginStatus, PluginStatus> change)
     {
         lock (_statusLock)
         {
             var previous = _statuses.GetValueOrDefault(job)
-                ?? new PluginStatus(PluginStatus.Running, worker, null, null);
+                ?? new PluginStatus(PluginStatus.Running, worker, Trace: null, Version: null);
             var status = change(previous);
             _statuses[job] = status;
             Post(StatusReplay.CreateStatusRecord(job.Connector, job.Task, status, _generation));

@@ -5,9 +5,10 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Keeps zombie tasks from writing, such as those of a worker that the others consider dead.</summary>
 /// <remarks>
-/// A task's transactional id follows from its index, so each run fences the previous one. When the work is divided
-/// again, a task may get the work of another. Then all earlier tasks are fenced before any new one starts. The worker
-/// that runs the connector does that, and records it in the config topic, where the tasks wait for it.
+/// A task's transactional ID is derived from its index, so a restarted task fences its own previous instance. After a
+/// reconfiguration, however, a task may take over another task's work, so all previous tasks must be fenced before any
+/// new one starts. The worker that runs the connector fences them, and then writes a fencing record to the config
+/// topic. The new tasks wait for that record.
 /// </remarks>
 internal sealed class TaskFence(MilenaClient client, ConnectStore store, string group)
 {

@@ -41,10 +41,10 @@ internal sealed class TaskRates : IDisposable
             foreach (var task in _meters.Keys.Except(running))
             {
                 _meters.TryRemove(task, out _);
-                _publisher.Post(TaskRate.CreateRecord(task, null));
+                _publisher.Post(TaskRate.CreateRecord(task, rate: null));
             }
 
-            // The comparison with the topic also repairs a late write of the task's previous worker.
+            // Compare with the rate in the topic, so that a late write by the task's previous worker is corrected too.
             foreach (var task in running.Where(
                 task => _store.Statuses.Find(task.Connector, task.Task)?.Worker == _publisher.Worker))
             {

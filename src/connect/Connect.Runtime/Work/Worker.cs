@@ -22,7 +22,7 @@ internal sealed partial class Worker : IAsyncDisposable
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FinalFlushTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a worker that starts takes no work while it gets the cluster's packages.</summary>
+    /// <summary>How long a starting worker waits for the cluster's packages before it accepts work anyway.</summary>
     private static readonly TimeSpan PackagesTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>All jobs of a standalone worker are in one slot.</summary>
@@ -279,7 +279,9 @@ internal sealed partial class Worker : IAsyncDisposable
         }
     }
 
-    /// <summary>Asks an actor that may have ended with its system, as on a node that the others have downed.</summary>
+    /// <summary>
+    /// Asks the actor, but does not hang if the actor system terminates, as it does when the cluster downs this node.
+    /// </summary>
     private async Task AskActorAsync(IActorRef actor, object request)
     {
         var response = actor.Ask<Done>(request);

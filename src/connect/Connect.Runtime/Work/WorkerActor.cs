@@ -25,14 +25,14 @@ internal sealed partial class WorkerActor : ReceiveActor
     private readonly List<(IActorRef ReplyTo, IReadOnlyCollection<int> Slots)> _releases = [];
 
     public WorkerActor(
-        ConnectStore store, WorkerDependencies parts, StatusPublisher publisher, ConnectOptions options, int slotCount)
+        ConnectStore store, WorkerDependencies dependencies, StatusPublisher publisher, ConnectOptions options, int slotCount)
     {
         _store = store;
-        _dependencies = parts;
+        _dependencies = dependencies;
         _publisher = publisher;
         _options = options;
         _slotCount = slotCount;
-        _secrets = new SecretsWatcher(parts.Resolve);
+        _secrets = new SecretsWatcher(dependencies.Resolve);
         _secretCheckTimer = Context.System.Scheduler.ScheduleTellRepeatedlyCancelable(
             options.SecretCheckInterval, options.SecretCheckInterval, Self, new CheckSecrets(), Self);
         Receive<CheckSecrets>(_ => RestartJobsWithChangedSecrets());
@@ -79,7 +79,7 @@ internal sealed partial class WorkerActor : ReceiveActor
         }
     }
 
-    /// <summary>The connectors of which this worker runs a job.</summary>
+    /// <summary>The connectors that have at least one job on this worker.</summary>
     private IEnumerable<ConnectorConfig> ListLocalConnectors() =>
         _jobs.Keys.Select(job => job.Connector)
             .Distinct()
@@ -221,9 +221,9 @@ internal sealed partial class WorkerActor : ReceiveActor
     {
         var job = new JobId(connector, null);
 
-        // After a short run, the store may still have the state of the previous stop, while that of the run is on its
-        // way.
-        var isShown = _store.Statuses.Find(connector, null)?.State == PluginStatus.Stopped
+        // Check the publisher as well as the store. After a brief resume, the store may still say STOPPED while a
+        // RUNNING status is about to be written.
+        var isShown = _store.Statuses.Find(connector, task: null)?.State == PluginStatus.Stopped
             && _publisher.StateOf(job) is null or PluginStatus.Stopped;
         if (IsAssignedHere(job) && !_jobs.ContainsKey(job) && !isShown)
         {
@@ -257,9 +257,10 @@ internal sealed partial class WorkerActor : ReceiveActor
         Level = LogLevel.Information, Message = "A secret of the connector {Connector} has changed: it restarts")]
     private static partial void HasNewSecret(ILogger log, string connector);
 
+    /// <summary>Starts the jobs in newly assigned slots.</summary>
     public sealed record Own(IReadOnlyCollection<int> Slots);
 
-    /// <summary>Gets its response when no job runs in these slots.</summary>
+    /// <summary>Stops the jobs in these slots. The reply is sent once all of them have stopped.</summary>
     public sealed record Release(IReadOnlyCollection<int> Slots);
 
     /// <summary>Configurations have changed.</summary>

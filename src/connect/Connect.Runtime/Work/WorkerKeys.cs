@@ -52,8 +52,8 @@ internal static class WorkerKeys
     ];
 
     /// <summary>
-    /// The command that runs a standalone worker reads its cluster, its login, its address and its plug-ins from the
-    /// same file.
+    /// The keys of a standalone worker. They include bootstrap servers, credentials, listeners and the plug-in path,
+    /// which the command that runs the worker reads from the same file.
     /// </summary>
     public static KnownKeys Standalone => new(
     [

@@ -9,12 +9,12 @@ internal static class WorkerTimes
     /// <summary>How long a plug-in may take to stop.</summary>
     /// <exception cref="ConfigException">The setting is not a number.</exception>
     public static TimeSpan ReadShutdownTimeout(IReadOnlyDictionary<string, string?> worker) =>
-        ReadDuration(worker, "task.shutdown.graceful.timeout.ms", 5000);
+        ReadDuration(worker, "task.shutdown.graceful.timeout.ms", defaultMs: 5000);
 
     /// <summary>How often offsets are stored.</summary>
     /// <exception cref="ConfigException">The setting is not a number.</exception>
     public static TimeSpan ReadFlushInterval(IReadOnlyDictionary<string, string?> worker) =>
-        ReadDuration(worker, "offset.flush.interval.ms", 60_000);
+        ReadDuration(worker, "offset.flush.interval.ms", defaultMs: 60_000);
 
     private static TimeSpan ReadDuration(IReadOnlyDictionary<string, string?> worker, string name, int defaultMs)
     {

@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>The settings that all sources of changes have, by Debezium's names and with its defaults.</summary>
+/// <summary>The settings common to all change data capture connectors, with Debezium's names and defaults.</summary>
 internal static class ChangeConfig
 {
     public const string Host = "database.hostname";
@@ -61,9 +61,9 @@ internal static class ChangeConfig
             "poll.interval.ms",
         ];
 
-    /// <param name="port">The default.</param>
-    /// <param name="user">Describes the rights that the user needs.</param>
-    public static IEnumerable<ConfigKey> ConnectionKeys(string port, string user) =>
+    /// <param name="defaultPort">The default.</param>
+    /// <param name="userDescription">Describes the rights that the user needs.</param>
+    public static IEnumerable<ConfigKey> ConnectionKeys(string defaultPort, string userDescription) =>
     [
         new(Host, ConfigType.String, "The server's name or address.")
         {
@@ -73,10 +73,10 @@ internal static class ChangeConfig
         },
         new(Port, ConfigType.Int, "The server's port.")
         {
-            Default = port, Importance = ConfigImportance.High, Group = Connection,
+            Default = defaultPort, Importance = ConfigImportance.High, Group = Connection,
             FindProblem = ConfigChecks.Between(1, 65535)
         },
-        new(User, ConfigType.String, user)
+        new(User, ConfigType.String, userDescription)
         {
             IsRequired = true, Importance = ConfigImportance.High, Group = Connection
         },
@@ -183,7 +183,7 @@ internal static class ChangeConfig
     ];
 
     /// <summary>
-    /// The keys that are no part of the definition, and are refused or read: see <see cref="Connector.OtherKeys"/>.
+    /// Patterns for Debezium's keys that are rejected or ignored here: see <see cref="Connector.OtherKeys"/>.
     /// </summary>
     public static IEnumerable<string> OtherKeys =>
         UnsupportedPrefixes.Concat(IgnoredPrefixes).Select(start => $"{start}*");
@@ -238,6 +238,7 @@ internal static class ChangeConfig
 
         foreach (var (name, value) in config.Settings)
         {
+            // An unsupported setting is accepted if it is empty or has one of Debezium's default values.
             var isDefault =
                 value is null or "" or "none" or "." or "transaction" or "io.debezium.schema.SchemaTopicNamingStrategy";
             if (!isDefault && IsUnsupported(name))

@@ -11,7 +11,7 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
         new(config.Find(ChangeConfig.TableInclude), config.Find(ChangeConfig.TableExclude));
     private readonly Patterns _columns =
         new(config.Find(ChangeConfig.ColumnInclude), config.Find(ChangeConfig.ColumnExclude));
-    private readonly Patterns _snapshotTables = new(config.Find(ChangeConfig.SnapshotTables), null);
+    private readonly Patterns _snapshotTables = new(config.Find(ChangeConfig.SnapshotTables), exclude: null);
     private readonly HashSet<string> _skippedOperations =
         [.. config.GetList(ChangeConfig.Skipped).Select(text => text.ToLowerInvariant())];
     private readonly bool _hasAvroSchemaNames = config.GetString(ChangeConfig.Names)
@@ -25,13 +25,13 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
         : config.GetString(ChangeConfig.OldPrefix);
 
     /// <summary>
-    /// The database, where it is a part of the names of topics and of the source partition; otherwise null.
+    /// The database name, for connectors that include it in topic names and the source partition; otherwise null.
     /// </summary>
     public string? NamedDatabase { get; protected init; }
 
     public string Snapshot { get; } = ReadLowerCase(config, ChangeConfig.Snapshot);
 
-    /// <summary>Whether the rows of a table that is captured later are read.</summary>
+    /// <summary>Whether a table that is added after the initial snapshot gets a snapshot of its own.</summary>
     public bool HasIncrementalSnapshots => Snapshot is "initial" or "when_needed" or "always";
 
     public int ChunkRows { get; } = config.GetInt(ChangeConfig.ChunkRows);

@@ -221,8 +221,8 @@ internal abstract class ChangeTask : SourceTask
             }
             catch (Exception e) when (_source!.IsServerError(e))
             {
-                // Keep reading changes. A reconnect would drop the record that waits for the next poll, which already
-                // counts as delivered and would never arrive.
+                // Report the error without reconnecting. A reconnect would discard the record that was read ahead for
+                // the next poll, and the source would not send it again because it counts it as delivered.
                 _hasFailedHeartbeat = true;
                 _context.ReportStatus("heartbeat", $"{ChangeConfig.HeartbeatQuery} fails: {e.Message}");
             }

@@ -10,19 +10,21 @@ internal interface IChangeSource : IAsyncDisposable
     bool IsConnected { get; }
 
     /// <summary>
-    /// Whether more records of the same change follow the last one. Stopping before them would repeat the earlier ones.
+    /// Whether the current change has more records to come. A batch must not end here, because a restart would repeat
+    /// the change's earlier records.
     /// </summary>
     bool IsWithinChange { get; }
 
     /// <summary>
-    /// Reads on after the last record that was returned. The sequence ends only if changes are not read.
+    /// Continues after the last record returned. The sequence ends only in snapshot-only modes.
     /// </summary>
     IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation);
 
     /// <summary>
-    /// The offset after all that the server has sent. Called while <see cref="ReadAsync"/> waits for the server.
+    /// Returns the idle offset: the position after everything that the server has sent. It is called while
+    /// <see cref="ReadAsync"/> waits for the server.
     /// </summary>
-    /// <returns>Null in the middle of a transaction, and if the offset is that of the last call.</returns>
+    /// <returns>Null in the middle of a transaction, or if the offset has not changed since the last call.</returns>
     IReadOnlyDictionary<string, object?>? FindRest();
 
     /// <summary>Runs a user's statement on a connection of its own.</summary>
@@ -32,7 +34,7 @@ internal interface IChangeSource : IAsyncDisposable
     bool IsServerError(Exception error);
 
     /// <summary>
-    /// Classifies such an exception: retriable, as when the server restarts, or one that a user must fix.
+    /// Converts a server or network error to a retriable exception, or to a fatal one if a user must fix the cause.
     /// </summary>
     ConnectException Explain(Exception error);
 }

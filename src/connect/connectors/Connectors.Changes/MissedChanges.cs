@@ -3,10 +3,10 @@ using System.Runtime.CompilerServices;
 namespace Milena.Connectors.Changes;
 
 /// <summary>
-/// Decides by the snapshot mode what follows when changes are missed: the task fails, or it reads all rows again.
+/// Handles changes that are missing from the log. Depending on the snapshot mode, the task fails or takes a new snapshot.
 /// </summary>
-/// <param name="forget">Makes the source forget its position, so that its next read begins with a snapshot.</param>
-internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext context, Action forget)
+/// <param name="resetPosition">Makes the source forget its position, so that its next read begins with a snapshot.</param>
+internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext context, Action resetPosition)
 {
     /// <summary>Says in the status that a snapshot takes the place of missed changes.</summary>
     public void Report(string reason) => context.ReportStatus(
@@ -43,7 +43,7 @@ internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext 
                     e);
             }
 
-            forget();
+            resetPosition();
             Report(reason);
             throw new RetriableException($"Changes are missed: {reason}. All rows are read again.", e);
         }

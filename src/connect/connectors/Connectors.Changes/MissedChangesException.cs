@@ -1,5 +1,5 @@
 namespace Milena.Connectors.Changes;
 
-/// <summary>The log cannot give the next changes. Only a new snapshot makes the topics whole again.</summary>
+/// <summary>The next changes are missing from the log. Only a new snapshot can bring the topics up to date.</summary>
 /// <param name="reason">The end of a sentence, without a full stop.</param>
 internal sealed class MissedChangesException(string reason, Exception? inner = null) : Exception(reason, inner);

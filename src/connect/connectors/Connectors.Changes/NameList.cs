@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Changes;
 
-/// <summary>The names that a note in the status has gathered.</summary>
+/// <summary>Collects names for a status message, and formats them as a short list.</summary>
 internal sealed class NameList
 {
     private const int MaxShown = 10;

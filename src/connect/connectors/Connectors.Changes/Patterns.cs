@@ -52,6 +52,7 @@ internal sealed partial class Patterns(string? include, string? exclude)
                     $"{Begin}{text}{End}", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant, Timeout)),
     ];
 
+    /// <summary>Matches a comma that is not escaped with a backslash.</summary>
     [GeneratedRegex(@"(?<!\\),")]
     private static partial Regex Comma();
 }

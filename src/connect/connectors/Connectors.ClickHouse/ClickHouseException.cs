@@ -19,21 +19,21 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
             or 425 or 999
         && !HasTooManyPartitions;
 
-    /// <summary>The table has changed since its columns were read.</summary>
+    /// <summary>Whether a column or table error suggests that the cached table definition is out of date.</summary>
     public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60 && !IsFromView;
 
-    /// <summary>A materialized view has failed. The table may have the rows.</summary>
+    /// <summary>Whether a materialized view failed. The rows may already be in the target table.</summary>
     public bool IsFromView => ResponseContains(InView);
 
     /// <summary>
-    /// The rows or their number are the cause, and nothing was written. The server parses a block, computes its
-    /// defaults and checks its constraints before it writes. One shard of a distributed table may fail after another
-    /// has written.
+    /// Whether the batch was rejected for its data or size, with nothing written: the server parses and validates a
+    /// whole block before writing it. An error relayed from a shard ("Received from") does not count, because another
+    /// shard may already have written its rows.
     /// </summary>
     public bool IsBatchRejected =>
         (IsAboutValues || HasTooManyPartitions) && !IsFromView && !ResponseContains("Received from");
 
-    /// <summary>Has the code of too many parts, but only a smaller batch helps.</summary>
+    /// <summary>This error shares code 252 with the transient "too many parts", but needs a smaller batch.</summary>
     private bool HasTooManyPartitions => code == 252 && ResponseContains("Too many partitions");
 
     private bool IsAboutValues => code switch

@@ -26,8 +26,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     private bool _hasRefreshedTables;
 
     /// <summary>
-    /// The error of a materialized view, and the views that may be its cause, as they were then. Null while no view has
-    /// failed.
+    /// The last materialized view error, with the suspect views' definitions at that time. Null if no view has failed.
     /// </summary>
     private (RetriableException Error, List<MaterializedView> Views)? _failedView;
 
@@ -62,7 +61,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
     {
         try
         {
-            // The same statement would fail again, and add its rows to the table each time.
+            // Do not retry until a suspect view changes. The insert would fail again, yet duplicate its rows each time.
             if (_failedView is { } failed)
             {
                 var currentViews = await _tables.ReadViewsAsync(cancellation);
@@ -119,8 +118,8 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             }
         }
 
-        // The server writes a statement of several blocks one by one, so a bad row could fail it after others are
-        // written.
+        // Limit each statement to one block. The server writes blocks one at a time, so a bad row in a later block
+        // would fail the statement after earlier rows had been written.
         var blockSize = await _server.FindSettingAsync("max_insert_block_size", cancellation);
         if (!int.TryParse(blockSize, CultureInfo.InvariantCulture, out var maxRows) || maxRows <= 0)
         {
@@ -148,13 +147,14 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             return [rows];
         }
 
-        // Without that setting, a column that the statement names but a row omits would become zero instead of its
-        // default.
+        // Without input_format_defaults_for_omitted_fields, a column that a row omits would become zero instead of its
+        // default. So each statement may contain only rows with the same columns.
         if (await _tables.KeepsAllRowsAsync(rows[0].Table, cancellation))
         {
             return rows.GroupBy(row => string.Join(',', row.Columns));
         }
 
+        // Row order matters in this table, so group only consecutive rows.
         List<List<Row>> runs = [[]];
         foreach (var row in rows)
         {

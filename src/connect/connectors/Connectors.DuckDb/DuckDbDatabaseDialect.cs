@@ -28,7 +28,7 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         FROM information_schema.tables WHERE table_catalog = current_database() ORDER BY 2, 3
         """;
 
-    /// <remarks>Names are the same in any case, also in quotes.</remarks>
+    /// <remarks>DuckDB's identifiers are case-insensitive, even when quoted.</remarks>
     public override string ColumnsSql =>
         """
         SELECT c.column_name, c.data_type, c.is_nullable, list_contains(k.constraint_column_names, c.column_name),
@@ -66,8 +66,8 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
                 "DuckDB needs a file, as in jdbc:duckdb:/data/shop.duckdb. A database in memory would end with each batch.");
         }
 
-        // Connections share an open file only if they spell its path alike, and two that do not share it would
-        // overwrite each other.
+        // Normalize the path. Connections share an open database only if their paths are identical, and two separate
+        // instances of one file would overwrite each other's data.
         var fileInfo = new FileInfo(file);
         connection.Remove("Data Source");
         var target = fileInfo.LinkTarget is null ? fileInfo : fileInfo.ResolveLinkTarget(returnFinalTarget: true)!;
@@ -87,8 +87,8 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         "utinyint" => ColumnKind.Int16,
         "usmallint" => ColumnKind.Int32,
         "uinteger" => ColumnKind.Int64,
-        "ubigint" => new ColumnType(ColumnKind.Decimal, 20),
-        "hugeint" or "uhugeint" or "unsignedhugeint" => new ColumnType(ColumnKind.Decimal, 39),
+        "ubigint" => new ColumnType(ColumnKind.Decimal, Precision: 20),
+        "hugeint" or "uhugeint" or "unsignedhugeint" => new ColumnType(ColumnKind.Decimal, Precision: 39),
         "float" => ColumnKind.Float32,
         "timestamp_s" or "timestamp_ms" or "timestamp_ns" => ColumnKind.Timestamp,
         "timestamptz" => ColumnKind.Moment,
@@ -106,7 +106,8 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
     };
 
     /// <remarks>
-    /// DuckDB has more digits and years than .NET, and its own text is the only form of lists, structs and intervals.
+    /// Most types are read as text. DuckDB's numbers and dates can exceed .NET's ranges, and lists, structs and
+    /// intervals are supported only in DuckDB's text format.
     /// </remarks>
     public override string Select(string column, TypeName type) => type.Name switch
     {
@@ -143,7 +144,7 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
             _ => value,
         };
 
-    /// <remarks>Another program has the file, or another task has changed the same rows.</remarks>
+    /// <remarks>An error is transient if another process locks the file, or another task changed the same rows.</remarks>
     public override bool IsPassing(DbException error)
     {
         var isFileLocked = error.Message.Contains("Could not set lock on file", StringComparison.Ordinal)
@@ -168,7 +169,7 @@ public sealed class DuckDbDatabaseDialect : DatabaseDialect
         return time.ToString(timeFormat).TrimStart('+') + zone;
     }
 
-    /// <summary>Moves DuckDB's mark for the years before 1 to the end, where PostgreSQL has it.</summary>
+    /// <summary>Casts a time to text, and rewrites DuckDB's "(BC)" marker to PostgreSQL's trailing "BC".</summary>
     private static string CastTimeToText(string time) =>
         $@"regexp_replace(CAST({time} AS VARCHAR), ' \(BC\)(.*)', '\1 BC')";
 }

@@ -75,9 +75,10 @@ internal sealed class Chunk
     }
 
     /// <summary>
-    /// A change that lacks large values does not replace the row: only the row can bring them into the topic.
+    /// Merges a change that omits unchanged large values into the snapshot row. The row must still be delivered,
+    /// because it is the only source of those values.
     /// </summary>
-    /// <returns>Null if the change has all values.</returns>
+    /// <returns>The merged row, or null to discard the row because the change is complete or the chunk stale.</returns>
     private string?[]? MergeIncompleteChange(CapturedTable table, string?[] change, string?[] row)
     {
         if (!change.Any(CapturedTable.IsUnavailable))

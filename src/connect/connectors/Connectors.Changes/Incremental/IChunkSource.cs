@@ -2,31 +2,32 @@ namespace Milena.Connectors.Changes;
 
 /// <summary>A table whose changes are captured now.</summary>
 /// <param name="Id">
-/// Differs for another table with this name, and after a gap in the capture. Empty if the database has nothing of that
-/// kind.
+/// An identity that changes when the table is recreated or its capture is interrupted. Empty if the database provides
+/// no such identity.
 /// </param>
 internal record ListedTable(string Schema, string Name, string Id)
 {
     /// <summary>
-    /// Describes the columns of the records' key with all that decides their order. When it changes, the table is read
-    /// from its start. Null if there is no key by which the database can page: the table is then read in one piece.
+    /// Describes the key columns and everything that affects their sort order. If it changes, the table's snapshot
+    /// restarts. Null if the table has no key to page by, in which case one query reads all rows.
     /// </summary>
     public string? KeyOrder { get; init; }
 
     /// <summary>
-    /// Whether the log has had all its rows, under this name, since it was created. If the lists included it then, it
-    /// is not read.
+    /// Whether the log contains every change since the table was created, under its current name. Such a table needs no
+    /// snapshot if the table filters already included it at its creation.
     /// </summary>
     public bool IsLoggedSinceCreation { get; init; }
 
     /// <summary>
-    /// Versions of the table's file and of its columns' definitions. If both change, DDL has rewritten the rows, for
-    /// which the log has no changes, and the table is read again.
+    /// The versions of the table's storage file and column definitions. If both change, DDL has rewritten the rows
+    /// without logging changes, so the table needs a new snapshot.
     /// </summary>
     public (string Storage, string Columns) Version { get; init; } = ("", "");
 
     /// <summary>
-    /// Whether a new file may be the only sign that the table was not logged for a while. Maintenance gives it one too.
+    /// Whether logging can be suspended for the table with a new storage file as the only trace. A new file is not
+    /// proof of that, because maintenance also creates one.
     /// </summary>
     public bool MayPauseLogging { get; init; }
 
@@ -51,24 +52,24 @@ internal interface IChunkSource
     TimeSpan ListInterval { get; }
 
     /// <summary>
-    /// The tables that the lists include. It runs beside the other calls and the changes, so it needs a connection of
-    /// its own.
+    /// Lists the tables that match the include and exclude lists. It runs concurrently with the other calls and with
+    /// streaming, so it needs its own connection.
     /// </summary>
     /// <exception cref="SnapshotDelayedException">The tables cannot be listed now.</exception>
     Task<IReadOnlyList<ListedTable>> ListAsync(CancellationToken cancellation);
 
-    /// <summary>Reads rows while no change is delivered. The caller may stop before the last one.</summary>
+    /// <summary>Reads rows while streaming is paused. The caller may stop before the last row.</summary>
     /// <remarks>
-    /// The low watermark is the position of the changes: the query must see every transaction before it. A server may
-    /// send a commit before queries see it, so that needs a check.
+    /// The query must see every transaction before the low watermark, which is the stream's current position. An
+    /// implementation must check this, because a server may stream a commit before queries can see it.
     /// </remarks>
     /// <exception cref="SnapshotDelayedException">
-    /// That check fails, or the table is locked, forbidden, gone or not as it was listed.
+    /// The visibility check fails, access is denied, or the table is locked, dropped or changed since it was listed.
     /// </exception>
     IAsyncEnumerable<SnapshotRow> ReadAsync(ChunkQuery query, CancellationToken cancellation);
 
     /// <summary>Takes the end of the log as the high watermark.</summary>
-    /// <returns>Tells whether the changes were delivered up to there.</returns>
+    /// <returns>A function that tells whether the stream has reached that watermark.</returns>
     Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation);
 
     /// <summary>The field <c>source</c> for a row, with <see cref="IncrementalSnapshot.Mark"/>.</summary>

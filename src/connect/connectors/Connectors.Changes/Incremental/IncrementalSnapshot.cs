@@ -2,11 +2,11 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>Reads the rows of tables that are captured later than the others, in chunks between the changes.</summary>
+/// <summary>Snapshots tables that are added after the initial snapshot, in chunks interleaved with streaming.</summary>
 /// <remarks>
-/// A chunk is read between two transactions, at its low watermark. It waits until the changes have reached its high
-/// watermark, the end of the log after the read, and those of its rows that no change has replaced follow there. It
-/// lives as long as one stream, which calls its methods one at a time.
+/// A chunk is read between two transactions; that log position is its low watermark. The end of the log after the read
+/// is its high watermark. The chunk is held until the stream reaches the high watermark, and then the rows that no
+/// change has superseded are emitted. An instance belongs to one stream, which calls its methods one at a time.
 /// </remarks>
 internal sealed class IncrementalSnapshot(
     ChangeSettings settings, Envelope envelope, IPluginContext context, SnapshotProgress progress, IChunkSource source)
@@ -35,8 +35,8 @@ internal sealed class IncrementalSnapshot(
     private int _chunkRows = settings.ChunkRows;
 
     /// <summary>
-    /// The highest key of a table when its reading began, if any. Later rows come as changes, so a growing table has an
-    /// end.
+    /// The table being read, and its highest key when reading began. Later rows arrive as changes, so even the snapshot
+    /// of a growing table ends.
     /// </summary>
     private (ListedTable Table, string?[] Key)? _end;
 
@@ -51,7 +51,7 @@ internal sealed class IncrementalSnapshot(
 
     private bool IsReadDue => _pending.Count > 0 && Environment.TickCount64 >= _nextRead;
 
-    /// <summary>Takes note of a change that is delivered. Without both rows, the table was emptied.</summary>
+    /// <summary>Applies a delivered change to the pending chunk. If both rows are null, it is a truncate.</summary>
     /// <param name="before">
     /// The old row, or at least its key; null for an insert, and for an update that keeps the key.
     /// </param>
@@ -60,7 +60,8 @@ internal sealed class IncrementalSnapshot(
         _window?.Chunk?.Apply(table, before, after);
 
     /// <summary>
-    /// Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.
+    /// Lists the tables, and clears the progress of those that are no longer included. Call it before streaming, so
+    /// that no offset moves past their skipped changes while they still count as read.
     /// </summary>
     /// <exception cref="RetriableException">The tables cannot be listed.</exception>
     public async Task StartAsync(CancellationToken cancellation)
@@ -79,7 +80,7 @@ internal sealed class IncrementalSnapshot(
         }
     }
 
-    /// <summary>Reads a table from its start, because the log has changes of it that its topic does not get.</summary>
+    /// <summary>Restarts a table's snapshot, after changes to the table could not be delivered to its topic.</summary>
     public void Restart(ListedTable table)
     {
         progress.Forget(table);
@@ -89,9 +90,9 @@ internal sealed class IncrementalSnapshot(
         _nextListing = 0;
     }
 
-    /// <summary>Does what is due. Call it between transactions.</summary>
+    /// <summary>Runs the snapshot steps that are due. Call it between transactions.</summary>
     /// <param name="offset">
-    /// The position of the changes. No later one may be stored until the sequence has ended.
+    /// The stream's position. The caller must not store a later position until the returned sequence has ended.
     /// </param>
     public async IAsyncEnumerable<SourceRecord> ContinueAsync(
         IReadOnlyDictionary<string, object?> offset, [EnumeratorCancellation] CancellationToken cancellation)
@@ -105,7 +106,7 @@ internal sealed class IncrementalSnapshot(
                 var (table, values, _) = rows.Current;
                 reportedProgress = progress.Current;
                 yield return envelope.Change(
-                    table, "r", table.KeyOf(values), null, table.RowOf(values), source.SourceOf(table), offset);
+                    table, "r", table.KeyOf(values), before: null, table.RowOf(values), source.SourceOf(table), offset);
             }
 
             if (progress.Current != reportedProgress)
@@ -160,8 +161,8 @@ internal sealed class IncrementalSnapshot(
     }
 
     /// <summary>
-    /// Starts a listing, or takes its result. Changes wait only for the very first one, which decides what counts as
-    /// read.
+    /// Starts listing the tables in the background, or applies a finished listing. Streaming waits only for the very
+    /// first listing, because that one determines which tables count as already read.
     /// </summary>
     private async Task RefreshTableListAsync(CancellationToken cancellation)
     {
@@ -203,7 +204,7 @@ internal sealed class IncrementalSnapshot(
                 + $"of that time. Tables: {_perhapsUnlogged.Add(names)}.");
         }
 
-        // Keep the order, in which delayed tables have moved to the end.
+        // Put a partly read table first. Otherwise keep the existing order, which has the delayed tables at the end.
         var positions = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
         _pending = [.. progress.Update(listed).OrderBy(table => positions.GetValueOrDefault(table, -1))
             .OrderBy(table => progress.FindLastKey(table) is null)];
@@ -229,9 +230,9 @@ internal sealed class IncrementalSnapshot(
             end = last.Table.KeyValuesOf(last.Values);
         }
 
-        // Let the changes catch up first. Those from before a rewrite, or of an earlier table with this name, must not
-        // replace rows.
-        _window = new Window(table, null, await source.FindHighWatermarkAsync(cancellation));
+        // Let the stream catch up before the first chunk. Changes from before a table rewrite, or to an earlier table
+        // with the same name, must not supersede the chunk's rows.
+        _window = new Window(table, Chunk: null, await source.FindHighWatermarkAsync(cancellation));
         _end = (table, end);
         ReportCurrentTable(table);
     }
@@ -257,7 +258,8 @@ internal sealed class IncrementalSnapshot(
             return;
         }
 
-        // The server sends all rows of a query, also those after an early end. So ask for about as many as fit.
+        // The server sends a query's whole result even if reading stops early. So size the next query to the number of
+        // rows that fit into MaxChunkLength.
         _chunkRows = (int)Math.Clamp(MaxChunkLength * rows.Count / Math.Max(length, 1), 1, settings.ChunkRows);
         _retryDelay = FirstRetryDelay;
         ReportCurrentTable(table);
@@ -301,7 +303,7 @@ internal sealed class IncrementalSnapshot(
         {
             var table = _pending[0];
             ReportDelay($"The rows of {table} are not read yet: {e.Message}.", e);
-            // The offset has the progress of one table, so only a table without any lets the others go first.
+            // An offset can hold the progress of only one table, so postpone this table only if it has no progress yet.
             if (progress.FindLastKey(table) is null)
             {
                 _pending = [.. _pending.Skip(1), table];
@@ -333,6 +335,7 @@ internal sealed class IncrementalSnapshot(
 
     private static long GetDeadline(TimeSpan delay) => Environment.TickCount64 + (long)delay.TotalMilliseconds;
 
+    /// <summary>The stretch of the log between a chunk's low and high watermarks.</summary>
     /// <param name="Chunk">Null before the first chunk of a table.</param>
     /// <param name="IsClosed">Whether the changes have reached the high watermark.</param>
     private sealed record Window(ListedTable Table, Chunk? Chunk, Func<bool> IsClosed);

@@ -6,12 +6,12 @@ using System.Text.Json;
 namespace Milena.Connectors.Changes;
 
 /// <summary>
-/// Which tables have their rows in the topics, and how far the next one was read. It is a part of every offset.
+/// Tracks which tables have a complete snapshot, and how far the current table has been read. Every offset includes it.
 /// </summary>
 /// <remarks>
 /// Tables are stored as short hashes, because an offset is written every second and a database may have thousands.
-/// Offsets of Debezium and of earlier versions name no tables: all that are captured at the first listing then count as
-/// read.
+/// Offsets written by Debezium or by earlier releases list no tables. In that case, all tables in the first listing
+/// count as read.
 /// </remarks>
 internal sealed class SnapshotProgress
 {
@@ -22,7 +22,7 @@ internal sealed class SnapshotProgress
     private const int HashBytes = 6;
     private const int HashLength = 8;
 
-    /// <summary>A table's entry is its hash, and half a hash for each part of its version.</summary>
+    /// <summary>An entry has 8 characters for the table, 4 for its storage version and 4 for its columns.</summary>
     private const int EntryLength = 2 * HashLength;
     private const int PartLength = HashLength / 2;
 
@@ -84,7 +84,7 @@ internal sealed class SnapshotProgress
     }
 
     /// <summary>
-    /// Notes the tables of a snapshot that begins. They count as read, because an interrupted snapshot starts again.
+    /// Marks the tables of a starting full snapshot as read. That is safe because an interrupted snapshot starts over.
     /// </summary>
     public void Reset(IEnumerable<ListedTable> tables)
     {
@@ -103,7 +103,7 @@ internal sealed class SnapshotProgress
     }
 
     /// <summary>
-    /// Leaves a table that counts as read, or was read in part, to an incremental snapshot from its start.
+    /// Discards a table's complete or partial progress, so that an incremental snapshot reads it from the start.
     /// </summary>
     public void Forget(ListedTable table)
     {
@@ -119,8 +119,8 @@ internal sealed class SnapshotProgress
     }
 
     /// <summary>
-    /// Takes the tables that are captured now. Others are forgotten: they miss changes, and are read again if they come
-    /// back.
+    /// Updates the progress for the tables that are captured now. Any other table loses its progress: its changes are
+    /// being skipped, so it needs a new snapshot if it is included again.
     /// </summary>
     /// <returns>The tables to read, an interrupted one first.</returns>
     public List<ListedTable> Update(IReadOnlyList<ListedTable> listed)
@@ -131,10 +131,10 @@ internal sealed class SnapshotProgress
         }
 
         var isSameScope = Current!.Scope == _scope;
-        var byState = listed.Where(HasRows)
+        var tablesByIsRead = listed.Where(HasRows)
             .ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
-        _readTableVersions = byState[true].ToDictionary(HashTable, HashVersion);
-        var pending = byState[false].OrderBy(table => FindLastKey(table) is null).ToList();
+        _readTableVersions = tablesByIsRead[true].ToDictionary(HashTable, HashVersion);
+        var pending = tablesByIsRead[false].OrderBy(table => FindLastKey(table) is null).ToList();
         var scope = isSameScope || pending.Count == 0 ? _scope : null;
         var next = new Stored(JoinTables(), scope);
         var hasInterruptedTable = pending.Count > 0 && FindLastKey(pending[0]) is not null;
@@ -152,7 +152,7 @@ internal sealed class SnapshotProgress
     }
 
     /// <summary>
-    /// Whether a table has got another file since the last <see cref="Update"/>, and still counts as read.
+    /// Whether a table still counts as read although its storage file has changed since the last <see cref="Update"/>.
     /// </summary>
     public bool HasNewFile(ListedTable table) =>
         IsRead(table) && _readTableVersions[HashTable(table)][..PartLength] != HashVersion(table)[..PartLength];
@@ -183,9 +183,9 @@ internal sealed class SnapshotProgress
             return false;
         }
 
-        return table.KeyOrder is null
-            || readVersion[..PartLength] == version[..PartLength]
-            || readVersion[PartLength..] == version[PartLength..];
+        var hasSameStorage = readVersion[..PartLength] == version[..PartLength];
+        var hasSameColumns = readVersion[PartLength..] == version[PartLength..];
+        return table.KeyOrder is null || hasSameStorage || hasSameColumns;
     }
 
     private string JoinTables() =>
@@ -205,7 +205,8 @@ internal sealed class SnapshotProgress
         Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, HashBytes));
 
     /// <param name="Scope">
-    /// Stands for the lists under which <paramref name="Tables"/> was complete; null while tables of other lists wait.
+    /// A hash of the table filters for which <paramref name="Tables"/> was complete. Null while tables are still
+    /// pending after the filters changed.
     /// </param>
     /// <param name="ChunkAfter">The last key that was read of <paramref name="ChunkTable"/>, as a JSON array.</param>
     public sealed record Stored(string Tables, string? Scope, string? ChunkTable = null, string? ChunkAfter = null)

@@ -6,7 +6,8 @@ namespace Milena.Connectors.Changes;
 internal static class Ticks
 {
     /// <summary>
-    /// The events, and a null after each interval without one. An event is requested only after the last was handled.
+    /// Passes the source's events through, and yields null after each idle interval. It never reads ahead: the next
+    /// event is requested only after the caller has handled the previous one.
     /// </summary>
     public static async IAsyncEnumerable<T?> AddAsync<T>(
         IAsyncEnumerable<T> source, Func<TimeSpan> interval, [EnumeratorCancellation] CancellationToken cancellation)

@@ -2,7 +2,7 @@ using System.Collections.ObjectModel;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>Makes the records that Debezium makes.</summary>
+/// <summary>Creates change, tombstone and heartbeat records in Debezium's format.</summary>
 internal sealed class Envelope(ChangeSettings settings)
 {
     /// <summary>The key that every source partition has.</summary>
@@ -95,8 +95,8 @@ internal sealed class Envelope(ChangeSettings settings)
         new Field("ts_ns", Schema.Int64.Optional())) with
     { Version = 1 };
 
-    /// <param name="operation">r for a row of a snapshot, c, u, d or t.</param>
-    /// <param name="transaction">Its place in the transaction, where that is wanted.</param>
+    /// <param name="operation">r (snapshot read), c (create), u (update), d (delete) or t (truncate).</param>
+    /// <param name="transaction">The change's position in its transaction, if transaction metadata is enabled.</param>
     public SourceRecord Change(
         CapturedTable table,
         string operation,
@@ -123,7 +123,7 @@ internal sealed class Envelope(ChangeSettings settings)
     }
 
     public SourceRecord Tombstone(CapturedTable table, Struct key, IReadOnlyDictionary<string, object?> offset) =>
-        new(Partition, offset, table.Topic, null, null, key.Schema, key);
+        new(Partition, offset, table.Topic, ValueSchema: null, Value: null, key.Schema, key);
 
     public SourceRecord Beat(IReadOnlyDictionary<string, object?> offset) => new(
         Partition, offset, settings.HeartbeatTopic, Heartbeat, new Struct(Heartbeat) { ["ts_ms"] = NowUs / 1000 },

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Connectors.Changes;
 
-/// <summary>A row that was there before the changes.</summary>
+/// <summary>An existing row that a snapshot has read.</summary>
 /// <param name="Mark">Its place in the snapshot, for the field <c>source.snapshot</c>.</param>
 internal sealed record SnapshotRow(CapturedTable Table, string?[] Values, string Mark = "true")
 {

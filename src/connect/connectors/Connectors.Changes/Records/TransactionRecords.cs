@@ -35,20 +35,20 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
 
     public IReadOnlyList<SourceRecord> Insert(
         CapturedTable table, string?[] values, Struct source, IReadOnlyDictionary<string, object?> offset) =>
-        CreateChangeRecords(table, "c", table.KeyOf(values), null, table.RowOf(values), source, offset);
+        CreateChangeRecords(table, "c", table.KeyOf(values), before: null, table.RowOf(values), source, offset);
 
     /// <summary>A changed key becomes a delete and a create, each with the other key in a header.</summary>
     /// <param name="old">The old row, or at least its key; null if the server has sent neither.</param>
-    /// <param name="whole">The old row, if the server has sent all of it.</param>
+    /// <param name="fullOldRow">The old row, if the server has sent all of it.</param>
     public IReadOnlyList<SourceRecord> Update(
         CapturedTable table,
         string?[]? old,
-        string?[]? whole,
+        string?[]? fullOldRow,
         string?[] values,
         Struct source,
         IReadOnlyDictionary<string, object?> offset)
     {
-        var before = whole is null ? null : table.RowOf(whole);
+        var before = fullOldRow is null ? null : table.RowOf(fullOldRow);
         var row = table.RowOf(values);
         var key = table.KeyOf(values);
         var oldKey = old is null || key is null ? null : table.KeyOf(old);
@@ -73,7 +73,7 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         params IReadOnlyList<Header> headers)
     {
         var key = table.KeyOf(values);
-        var deleted = CreateChangeRecords(table, "d", key, table.RowOf(values), null, source, offset, headers);
+        var deleted = CreateChangeRecords(table, "d", key, table.RowOf(values), after: null, source, offset, headers);
         if (key is null || !settings.HasTombstones)
         {
             return deleted;
@@ -84,7 +84,7 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
 
     public IReadOnlyList<SourceRecord> Truncate(
         CapturedTable table, Struct source, IReadOnlyDictionary<string, object?> offset) =>
-        CreateChangeRecords(table, "t", null, null, null, source, offset);
+        CreateChangeRecords(table, "t", key: null, before: null, after: null, source, offset);
 
     /// <param name="offset">The offset after the transaction.</param>
     /// <returns>Null if the transaction had no BEGIN record.</returns>
@@ -115,7 +115,8 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         {
             Headers = headers,
         };
-        return _count == 1 ? [CreateBoundaryRecord("BEGIN", offset, null, null), change] : [change];
+        var needsBegin = _count == 1;
+        return needsBegin ? [CreateBoundaryRecord("BEGIN", offset, count: null, collections: null), change] : [change];
     }
 
     /// <summary>Counts a change, and returns its place in the transaction.</summary>

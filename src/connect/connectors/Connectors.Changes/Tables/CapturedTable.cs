@@ -56,8 +56,8 @@ internal sealed class CapturedTable
     private readonly Schema _row;
 
     /// <param name="source">The schema of the envelope's field <c>source</c>.</param>
-    /// <param name="columns">All of the table. The lists and masks are applied here.</param>
-    /// <param name="keys">Those of the primary key, in its order.</param>
+    /// <param name="columns">All columns of the table. The constructor applies the column filters and masks.</param>
+    /// <param name="keys">The primary key's columns, in key order.</param>
     public CapturedTable(
         ChangeSettings settings,
         Schema source,

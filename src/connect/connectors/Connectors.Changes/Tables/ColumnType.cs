@@ -11,6 +11,6 @@ namespace Milena.Connectors.Changes;
 /// </param>
 internal sealed record ColumnType(Schema Schema, Func<string, object> Read, object Missing, object? Unavailable = null)
 {
-    /// <summary>Tells the texts that count as null, such as a date that the calendar lacks.</summary>
+    /// <summary>Decides whether a value is treated as null, such as a date that does not exist.</summary>
     public Func<string, bool>? IsNull { get; init; }
 }

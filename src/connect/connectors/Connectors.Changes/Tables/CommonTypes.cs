@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Milena.Connectors.Changes;
 
 /// <summary>
-/// The schemas that Debezium gives to decimals, bytes, times and points in every database, by the modes that a user has
-/// set.
+/// Maps decimals, bytes, times and points to Debezium's database-independent schemas, according to the configured
+/// handling modes.
 /// </summary>
 internal abstract class CommonTypes(ChangeSettings settings)
 {

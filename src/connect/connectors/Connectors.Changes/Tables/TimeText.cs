@@ -10,7 +10,7 @@ internal static class TimeText
 {
     public const long MicrosPerDay = 86_400_000_000;
 
-    /// <summary>A date or a timestamp. The session gives those with a time zone in UTC.</summary>
+    /// <summary>Parses a date or timestamp. Any offset is ignored, because the database session uses UTC.</summary>
     public static WideTime Read(string text)
     {
         if (!WideTime.TryParse(text, out var time, out _))
@@ -35,7 +35,7 @@ internal static class TimeText
     public static long NanosecondsOfDay(string text) =>
         TimeSpan.Parse(text, CultureInfo.InvariantCulture).Ticks * TimeSpan.NanosecondsPerTick;
 
-    /// <summary>Infinite times become the first and the last time that nearly every sink holds.</summary>
+    /// <summary>Parses a time, and clamps the infinities to the years 1 and 9999, which most sinks can store.</summary>
     public static WideTime Finite(string text)
     {
         var time = Read(text);

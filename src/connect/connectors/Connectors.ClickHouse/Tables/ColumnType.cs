@@ -23,12 +23,13 @@ internal sealed record ColumnType(string Name, IReadOnlyList<string> Arguments, 
             "LowCardinality" => Parse(arguments[0]),
             "SimpleAggregateFunction" => Parse(arguments[^1]),
             "Array" or "Map" =>
-                new ColumnType(name, arguments, false)
+                new ColumnType(name, arguments, IsNullable: false)
                 {
                     Parts = [.. arguments.Select(argument => ((string?)null, Parse(argument)))],
                 },
-            "Tuple" => new ColumnType(name, arguments, false) { Parts = [.. arguments.Select(ParseElement)] },
-            _ => new ColumnType(name, arguments, false),
+            "Tuple" =>
+                new ColumnType(name, arguments, IsNullable: false) { Parts = [.. arguments.Select(ParseElement)] },
+            _ => new ColumnType(name, arguments, IsNullable: false),
         };
     }
 

@@ -5,27 +5,28 @@ using System.Text.RegularExpressions;
 namespace Milena.Connectors.ClickHouse;
 
 /// <summary>
-/// Writes values for columns of dates and times. The server would store another time in place of one that is out of
-/// range.
+/// Formats values for date and time columns, and checks their range. The server would silently store a wrong time for
+/// an out-of-range value.
 /// </summary>
 /// <param name="isNewServer">Older servers end <c>Date</c> and <c>DateTime</c> with the year 2105.</param>
 /// <param name="tellClamped">
-/// Takes a column and a sentence about a time that was clamped. Null to refuse such times.
+/// Called with a column name and a message when a time is clamped. If null, out-of-range times are rejected instead.
 /// </param>
 internal sealed partial class TimeWriter(bool isNewServer, Action<string, string>? tellClamped)
 {
     /// <summary>
-    /// Beyond 9999-12-31, which many tables hold. As milliseconds, this is still the first hour of 1970.
+    /// The largest number that is read as days. It covers 9999-12-31, a common value in tables. Read as milliseconds,
+    /// numbers this small would all fall into the first hour of 1970.
     /// </summary>
     private const int MaxDays = 3_000_000;
 
     private readonly HashSet<string> _reportedColumns = [];
 
     /// <summary>
-    /// Times carry their zone, so that neither the server's nor the column's changes them. Texts in range stay as they
-    /// are.
+    /// Formats a time with an explicit UTC marker, so that the server's or column's time zone does not shift it. A
+    /// string whose time is in range is passed through unchanged.
     /// </summary>
-    /// <param name="toInteger">Reads a value that is no time as a number.</param>
+    /// <param name="toInteger">Converts a value that is neither a time nor a string to a number.</param>
     /// <exception cref="DataException">The time is out of the column's range.</exception>
     public string Write(string column, ColumnType type, object value, Func<object, BigInteger> toInteger)
     {
@@ -51,12 +52,12 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
         else if (DatePart().Match(text) is { Success: true, Value: not "0000-00-00" } date
             && !WideTime.TryParse(date.Value, out _, out _))
         {
-            // The server would count on into the next month.
+            // The server would roll an invalid day over into the next month.
             throw new DataException($"There is no date {date.Value}.");
         }
         else
         {
-            // The server knows more ways to write a time.
+            // Leave unrecognized text to the server, which accepts more formats.
             return text;
         }
 
@@ -116,6 +117,7 @@ internal sealed partial class TimeWriter(bool isNewServer, Action<string, string
     /// <returns>The end is exclusive.</returns>
     private (WideTime First, WideTime End) GetTimeRange(string type, int digits) => type switch
     {
+        // With 9 digits, the limit is that of an int64 of nanoseconds.
         "DateTime64" when digits == 9 => (new DateTime(1900, 1, 1), new DateTime(2262, 4, 11, 23, 47, 16)),
         "DateTime64" or "Date32" => (new DateTime(1900, 1, 1), new DateTime(2300, 1, 1)),
         _ when !isNewServer => (DateTime.UnixEpoch, new DateTime(2106, 1, 1)),

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>The form in which the search engines read values.</summary>
+/// <summary>Formats values for Elasticsearch and OpenSearch documents.</summary>
 internal static class DocumentValues
 {
     /// <param name="compactsMaps">
@@ -33,7 +33,8 @@ internal static class DocumentValues
         };
 
     /// <summary>
-    /// The engines' default format for dates first tries a number as a year: four digits, or a sign and up to ten.
+    /// Writes epoch milliseconds so that they are not parsed as a year. The default date format treats a number as a
+    /// year if it has four digits, or a sign and up to ten digits.
     /// </summary>
     /// <remarks>
     /// The forms written here cannot be mistaken for years. Unlike ISO 8601, they also suit the format epoch_millis and

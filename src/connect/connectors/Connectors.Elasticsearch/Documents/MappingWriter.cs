@@ -13,7 +13,8 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
     private const string TemplatePrefix = "milena ";
 
     /// <summary>
-    /// The engines' default format reads 1999 (00:00:01.999) as a year. The engines print times in the first format.
+    /// Tries epoch milliseconds before partial dates, because the default format would read 1999 (00:00:01.999) as a
+    /// year. <c>strict_date_time</c> comes first because the server uses the first format for output.
     /// </summary>
     private const string TimeFormat = "strict_date_time||epoch_millis||strict_date_optional_time";
 
@@ -59,7 +60,7 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         var hasNewTemplates = templates.Count > knownCount;
         if (hasNewTemplates)
         {
-            // The list replaces the server's, so it has the known templates too.
+            // This list replaces the server's list, so it must include the existing templates.
             wanted[Templates] = new JsonArray(
                 [.. templates.Select(template => new JsonObject { [template.Key] = template.Value!.DeepClone() })]);
         }
@@ -140,8 +141,8 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         new(fields.Select(field => KeyValuePair.Create(field.Name, (JsonNode?)CreateMapping(field.Schema))));
 
     /// <summary>
-    /// The keys of a map become fields that no schema lists. Templates give them a type where the server would guess
-    /// another.
+    /// Adds dynamic templates for map values whose type the server would guess wrongly. A static mapping cannot cover
+    /// them, because a map's keys become field names that no schema lists.
     /// </summary>
     private void AddTemplates(JsonObject templates, Schema schema, string path, bool isInMap)
     {
@@ -159,7 +160,7 @@ internal sealed class MappingWriter(bool compactsMaps, bool formatsTimes)
         }
         else if (isInMap)
         {
-            // A template for any kind of JSON would also match the object that a key with a dot makes.
+            // Match specific JSON types. A wildcard would also match the nested object created for a key with a dot.
             string[] kinds = (string?)CreateScalarMapping(schema)["type"] switch
             {
                 "date" => ["long", "double", "string"],
