@@ -262,7 +262,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         }
 
         var statement = TableCreator.BuildCreateStatement(
-            name, value.Schema, hasMaps: await _server.HasSettingAsync(TokenSetting, cancellation));
+            name, value.Schema, hasModernTypes: await _server.HasSettingAsync(TokenSetting, cancellation));
         await _server.SendAsync(Encoding.UTF8.GetBytes(statement), "", cancellation);
         _tables.Forget();
         return await _tables.FindAsync(name, cancellation);

@@ -31,8 +31,8 @@ public sealed class ElasticsearchSinkConnector : SinkConnector
         new ElasticsearchSinkTask(TimeProvider.System, config => (config, new Targets(config)));
 
     /// <summary>
-    /// Defaults the key converter to bytes if keys are ignored, so that they may be in any format. Not if a transform
-    /// might use them.
+    /// If keys are ignored, defaults the key converter to bytes, so that keys in any format are accepted. This is
+    /// skipped if there are transforms, because they might use the keys.
     /// </summary>
     internal static IReadOnlyDictionary<string, string?> CreateTaskSettings(ConfigValues config, bool ignoresKeys)
     {

@@ -78,6 +78,7 @@ internal sealed partial class ElasticsearchSinkTask(
             }
         }
 
+        // Send a partial batch now if its linger time would expire before the worker's next call.
         if (_waiting.Count > 0
             && _requests.Count < _maxRequests
             && time.GetElapsedTime(_waitingSince) + IdleCallInterval > _linger)

@@ -65,11 +65,11 @@ internal static class SinkKeys
     private const string Proxy = "Proxy";
     private const string Security = "Security";
 
-    /// <summary>The keys below the prefix of TLS that are read, and that forms do not show.</summary>
+    /// <summary>The PEM settings that are accepted under the TLS prefix, but are not shown in forms.</summary>
     public static IEnumerable<string> PemKeys =>
         [CaFile, "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.truststore.certificates"];
 
-    /// <summary>The file among <see cref="PemKeys"/>.</summary>
+    /// <summary>Returns the CA file's path, both as given and trimmed, for the allowed-folders check.</summary>
     public static IEnumerable<ConfigFile> FindCaFile(ConfigValues config, string prefix)
     {
         var key = prefix + CaFile;

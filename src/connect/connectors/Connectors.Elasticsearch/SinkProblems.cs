@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Elasticsearch;
 
-/// <summary>Settings that do not go together.</summary>
+/// <summary>Finds invalid combinations of settings.</summary>
 internal static class SinkProblems
 {
     public static IEnumerable<ConfigProblem> FindAll(ConfigValues config)

@@ -38,7 +38,7 @@ internal sealed class BulkSender(SearchServer server)
             var response =
                 await server.SendAsync(HttpMethod.Post, Path, BuildRequestBody(operations), retries, cancellation);
 
-            // After the first request, some operations are done.
+            // Only the first attempt may be split, because after it some of the operations are already written.
             if (response.Status == HttpStatusCode.RequestEntityTooLarge && isFirst)
             {
                 throw new BatchRejectedException($"The document is too large: {response.Reason}");
@@ -54,7 +54,7 @@ internal sealed class BulkSender(SearchServer server)
             {
                 await retries.PauseAsync(
                     $"{server.Name} cannot write {operations.Count} documents: {reason.TrimEnd('.')}.",
-                    null,
+                    cause: null,
                     response.RetryAfter,
                     cancellation);
             }

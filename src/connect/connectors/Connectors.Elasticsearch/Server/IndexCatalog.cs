@@ -20,7 +20,7 @@ internal sealed class IndexCatalog(
     {
         if (!_existingTargets.Contains(target))
         {
-            var response = await SendAsync(HttpMethod.Head, Uri.EscapeDataString(target), null, cancellation);
+            var response = await SendAsync(HttpMethod.Head, Uri.EscapeDataString(target), body: null, cancellation);
             if (response.Status == HttpStatusCode.NotFound)
             {
                 await CreateTargetAsync(target, cancellation);
@@ -52,10 +52,10 @@ internal sealed class IndexCatalog(
 
         var pathPrefix = targets.AreStreams ? "_data_stream/" : "";
         var path = pathPrefix + Uri.EscapeDataString(target);
-        var response = await SendAsync(HttpMethod.Put, path, null, cancellation);
+        var response = await SendAsync(HttpMethod.Put, path, body: null, cancellation);
         if (targets.AreStreams && response.Reason.Contains("no matching index template", StringComparison.Ordinal))
         {
-            // Elasticsearch has templates for the usual names, and OpenSearch has none.
+            // A data stream needs an index template. Elasticsearch ships some for common names, but OpenSearch does not.
             var template = JsonSerializer.SerializeToUtf8Bytes(
                 new { index_patterns = new[] { target }, priority = TemplatePriority, data_stream = new { } });
             response = await SendAsync(
@@ -65,7 +65,7 @@ internal sealed class IndexCatalog(
                 cancellation);
             if (response.IsSuccess)
             {
-                response = await SendAsync(HttpMethod.Put, path, null, cancellation);
+                response = await SendAsync(HttpMethod.Put, path, body: null, cancellation);
             }
         }
 
@@ -89,7 +89,7 @@ internal sealed class IndexCatalog(
         }
         else
         {
-            var current = await SendAsync(HttpMethod.Get, path, null, cancellation);
+            var current = await SendAsync(HttpMethod.Get, path, body: null, cancellation);
             mapping = current.IsSuccess ? writer.WriteMissing(schema, current.Body) : writer.Write(schema);
         }
 
@@ -101,7 +101,8 @@ internal sealed class IndexCatalog(
         var response = await SendAsync(HttpMethod.Put, path, mapping, cancellation);
         if (!response.IsSuccess && targets.AreStreams)
         {
-            // The stream may have a time of day with the default format, which cannot be changed.
+            // The stream may already map a time field with the default format, which cannot be changed. Retry without
+            // the custom format.
             response = await SendAsync(
                 HttpMethod.Put, path, new MappingWriter(compactsMaps, formatsTimes: false).Write(schema), cancellation);
         }

@@ -9,7 +9,7 @@ namespace Milena.Connectors.Elasticsearch;
 internal sealed partial record ItemError(string Type, string Reason)
 {
     /// <summary>
-    /// Words by which an <c>illegal_argument_exception</c> is known to be about its document. The engines also use that
+    /// Phrases that show that an <c>illegal_argument_exception</c> was caused by the document. The server also uses that
     /// type for a missing pipeline, an alias without a write index, and more.
     /// </summary>
     private static readonly string[] DocumentErrorPhrases =
@@ -54,9 +54,11 @@ internal sealed partial record ItemError(string Type, string Reason)
         return new ItemError(GetStringOrEmpty(error, "type"), reason) { IsFromProcessor = isFromProcessor };
     }
 
-    /// <returns>
-    /// The document's version, if the record's offset conflicts with it because the partition lacks a fork; else null.
-    /// </returns>
+    /// <summary>
+    /// Detects a conflict with a document whose version is an offset shifted by a cluster failover that this partition
+    /// has no record of; see <see cref="PartitionHistory"/>. No record could ever update that document.
+    /// </summary>
+    /// <returns>The document's version in that case; otherwise null.</returns>
     public long? FindVersionOfUnknownFork(SinkRecord record)
     {
         if (!IsConflict)
@@ -78,6 +80,7 @@ internal sealed partial record ItemError(string Type, string Reason)
 
     private static long ParseVersion(Group digits) => long.Parse(digits.ValueSpan, CultureInfo.InvariantCulture);
 
+    /// <summary>Extracts the stored and the submitted version from a version conflict's message.</summary>
     [GeneratedRegex(@"current version \[(?<current>[0-9]{1,18})\][^\[]*\[(?<given>[0-9]{1,18})\]$")]
     private static partial Regex Versions();
 

@@ -14,8 +14,8 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        // Nothing is sent from a file that is refused, so that the corrected file creates no duplicates.
-        using (var trial = new Reader(file, _context, new BadRecords(file, null, isTolerant, [])))
+        // Validate the whole file first. If part of a bad file were sent, the corrected file would create duplicates.
+        using (var trial = new Reader(file, _context, new BadRecords(file, notes: null, isTolerant, [])))
         {
             while (trial.TryRead(out _))
             {
@@ -94,7 +94,7 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
                 }
                 catch (DataException e)
                 {
-                    // The count may be what is damaged, and the block must not vanish unreported.
+                    // The count itself may be damaged. Count at least one bad record, so that the block is reported.
                     if (count == 0)
                     {
                         _lastOfBlock++;
@@ -122,7 +122,8 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
         }
 
         /// <summary>
-        /// Counts the rest of the block as bad records. Values have no lengths, so none can be found behind a bad one.
+        /// Counts the rest of the block as bad records. Avro values have no length prefix, so the reader cannot find
+        /// the start of the value that follows a bad one.
         /// </summary>
         private void RejectRestOfBlock(DataException cause)
         {

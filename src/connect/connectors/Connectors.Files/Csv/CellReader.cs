@@ -29,23 +29,23 @@ internal sealed class CellReader(DateNotations dates)
     public TryRead CreateParser(Field field, CellType type)
     {
         var schema = field.Schema;
-        var sign = type.Point;
+        var decimalSign = type.Point;
         return (schema.Name, schema.Type) switch
         {
             (LogicalTypes.Date, _) => ReadDate,
             (LogicalTypes.Timestamp, _) => ReadTimestamp,
             (LogicalTypes.Time, _) => ReadTime,
-            (LogicalTypes.Decimal, _) => CreateDecimalParser(sign, LogicalTypes.ScaleOf(schema)),
+            (LogicalTypes.Decimal, _) => CreateDecimalParser(decimalSign, LogicalTypes.ScaleOf(schema)),
             (_, SchemaType.String) when type.Spelling is not null => ReadDateAsIsoText,
             (_, SchemaType.String) => ReadText,
             (_, SchemaType.Boolean) => ReadBoolean,
-            (_, SchemaType.Int8) => CreateIntegerParser(sign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
-            (_, SchemaType.Int16) => CreateIntegerParser(sign, short.MinValue, short.MaxValue, number => (short)number),
-            (_, SchemaType.Int32) => CreateIntegerParser(sign, int.MinValue, int.MaxValue, number => (int)number),
-            (_, SchemaType.Int64) => CreateIntegerParser(sign, long.MinValue, long.MaxValue, number => number),
+            (_, SchemaType.Int8) => CreateIntegerParser(decimalSign, sbyte.MinValue, sbyte.MaxValue, number => (sbyte)number),
+            (_, SchemaType.Int16) => CreateIntegerParser(decimalSign, short.MinValue, short.MaxValue, number => (short)number),
+            (_, SchemaType.Int32) => CreateIntegerParser(decimalSign, int.MinValue, int.MaxValue, number => (int)number),
+            (_, SchemaType.Int64) => CreateIntegerParser(decimalSign, long.MinValue, long.MaxValue, number => number),
             (_, SchemaType.Float32) =>
-                CreateFloatParser(sign, number => float.IsFinite((float)number) ? (float)number : null),
-            (_, SchemaType.Float64) => CreateFloatParser(sign, number => number),
+                CreateFloatParser(decimalSign, number => float.IsFinite((float)number) ? (float)number : null),
+            (_, SchemaType.Float64) => CreateFloatParser(decimalSign, number => number),
             _ => throw new DataException($"The field '{field.Name}' is {schema}, and no cell can have such a value."),
         };
 
@@ -92,7 +92,7 @@ internal sealed class CellReader(DateNotations dates)
     }
 
     /// <summary>Explains why a cell keeps its column from having the type of the other cells.</summary>
-    /// <remarks>Only STRING is offered: with another type, the same cell may be a bad record.</remarks>
+    /// <remarks>The message suggests only STRING, because another type could make this cell a bad record.</remarks>
     public static string ExplainMismatch(ColumnGuess cells, Example misfit, DateNotations dates)
     {
         var text = Encoding.UTF8.GetBytes(misfit.Text);

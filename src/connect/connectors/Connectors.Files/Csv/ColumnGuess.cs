@@ -7,7 +7,7 @@ namespace Milena.Connectors.Files;
 /// Collects which types and formats fit the cells of one column. <see cref="ColumnTypes"/> chooses the column's type
 /// from this.
 /// </summary>
-internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
+internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rules)
 {
     private const int MaxValueLength = 48;
 
@@ -27,7 +27,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     private NumberShapes _fractions;
 
     /// <summary>The date formats that fit all dates of the column, one bit for each.</summary>
-    private ulong _dateFormats = spellings.All;
+    private ulong _dateFormats = dateNotations.All;
 
     /// <summary>Which lengths the whole numbers of the column have: bit N is set if one has the length N.</summary>
     private ulong _lengths;
@@ -40,8 +40,10 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// <summary>Whether some number is neither whole nor shortened.</summary>
     private bool _hasOtherNumbers;
 
-    /// <summary>The first cell such as 2310009E13, and whether some number is neither that nor whole.</summary>
+    /// <summary>The first cell that looks like scientific notation but is probably an ID, such as 2310009E13.</summary>
     private Example? _code;
+
+    /// <summary>Whether some number is neither such an ID nor an integer.</summary>
     private bool _hasOtherThanCodes;
 
     // How the column spells true, false and a missing value.
@@ -85,13 +87,13 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     }
 
     /// <summary>
-    /// A cell such as 2310009E13 in a column with only such cells and whole numbers. No program writes numbers that
-    /// way.
+    /// A cell such as 2310009E13, if the column has only such cells and integers. It is probably an identifier, because
+    /// programs do not format numbers that way.
     /// </summary>
     public Example? Code => _hasOtherThanCodes ? null : _code;
 
     /// <summary>
-    /// The first boolean in another letter case, or word for a missing value that differs from the one before it.
+    /// The first boolean or null marker that is spelled differently from earlier ones, such as TRUE after true.
     /// </summary>
     public Example? OtherWord { get; private set; }
 
@@ -103,7 +105,7 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// <summary>Whether any cell is not empty. A word for a missing value, such as NULL, counts as content.</summary>
     public bool HasContent { get; private set; }
 
-    /// <summary>The least whole number, to distinguish years from other numbers.</summary>
+    /// <summary>The smallest integer, which helps to distinguish years from other numbers.</summary>
     public long Least { get; private set; } = long.MaxValue;
 
     public bool IsWhole => _shapes.HasFlag(NumberShapes.Whole);
@@ -138,12 +140,12 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     };
 
     /// <summary>Whether the day or the month comes first, if only one order fits all dates.</summary>
-    public DateOrder? Order => spellings.IsUnambiguous(_dateFormats) ? FindDateFormat(null)?.Order : null;
+    public DateOrder? Order => dateNotations.IsUnambiguous(_dateFormats) ? FindDateFormat(null)?.Order : null;
 
     /// <param name="order">The order that other columns show; null if none does.</param>
     /// <returns>Null if the column has no dates, or if day and month are unclear.</returns>
     public DateNotation? FindDateFormat(DateOrder? order) =>
-        CanInferFormat(Dates) ? spellings.Choose(_dateFormats, order) : null;
+        CanInferFormat(Dates) ? dateNotations.Choose(_dateFormats, order) : null;
 
     /// <param name="point">The decimal sign; null for either.</param>
     public bool HasFractions(char? point)
@@ -195,8 +197,8 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     /// </summary>
     public bool Fits(ReadOnlySpan<byte> cell)
     {
-        var other = new ColumnGuess(spellings, rules);
-        other.Add(cell, 0);
+        var other = new ColumnGuess(dateNotations, rules);
+        other.Add(cell, line: 0);
         return (Numbers.IsAll && other.Numbers.IsAll)
             || (Dates.IsAll && other.Dates.IsAll)
             || (Booleans.IsAll && other.Booleans.IsAll);
@@ -248,8 +250,8 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
     }
 
     /// <summary>
-    /// Whether enough cells are of one kind to infer their format. Since the second edition of the rules, a few bad
-    /// cells do not prevent that.
+    /// Whether enough cells are of one kind to infer their format. <see cref="ReadingRules.First"/> requires all cells;
+    /// later rules tolerate a few bad ones.
     /// </summary>
     private bool CanInferFormat(Tally tally) =>
         rules == ReadingRules.First ? tally.IsAll : tally is { IsMajority: true, IsUniform: true };
@@ -354,10 +356,10 @@ internal sealed class ColumnGuess(DateNotations spellings, ReadingRules rules)
 
     private Fit AddDate(ReadOnlySpan<byte> cell, long line)
     {
-        var matching = spellings.Match(_dateFormats, cell);
+        var matching = dateNotations.Match(_dateFormats, cell);
         if (matching == 0)
         {
-            return spellings.Match(spellings.All & ~_dateFormats, cell) != 0 ? Fit.Similar : Fit.No;
+            return dateNotations.Match(dateNotations.All & ~_dateFormats, cell) != 0 ? Fit.Similar : Fit.No;
         }
 
         _dateFormats = matching;

@@ -7,11 +7,11 @@ namespace Milena.Connectors.Files;
 /// </summary>
 internal static class ColumnMatch
 {
-    /// <param name="doubts">Receives the notices.</param>
+    /// <param name="warnings">Receives warnings about uncertain matches.</param>
     /// <returns>The fields that have a column.</returns>
-    /// <exception cref="DataException">A required field has none.</exception>
+    /// <exception cref="DataException">A required field has no column.</exception>
     public static List<(Field Field, CsvColumn Column)> Find(
-        OpenedFile file, CsvTable table, Schema value, bool isCaseSensitive, List<string> doubts)
+        OpenedFile file, CsvTable table, Schema value, bool isCaseSensitive, List<string> warnings)
     {
         var comparison = isCaseSensitive ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase;
         var namedColumns = table.FirstRow > 0 ? table.Columns : [];
@@ -26,6 +26,7 @@ internal static class ColumnMatch
             }
         }
 
+        // Match by position if no name matches exactly, unless a similar name contradicts that order.
         var inOrder = value.Fields.Select((_, i) => table.Columns.ElementAtOrDefault(i)).ToList();
         var areMatchesInOrder = matches.Index().All(match => match.Item is null || match.Item == inOrder[match.Index]);
         if (!hasSameNames && !matches.SequenceEqual(inOrder) && areMatchesInOrder)
@@ -33,7 +34,7 @@ internal static class ColumnMatch
             matches = inOrder;
             if (table.Fillers.Header.Length > 0)
             {
-                doubts.Add(
+                warnings.Add(
                     $"The header has other names than {SchemaConfig.Value}, so the columns {FormatNames(matches.OfType<CsvColumn>())} "
                         + "are taken in the order of its fields.");
             }
@@ -50,7 +51,7 @@ internal static class ColumnMatch
         var unused = table.Columns.Where(column => !matches.Contains(column)).ToList();
         if (missing.Count > 0 && unused.Count > 0)
         {
-            doubts.Add(
+            warnings.Add(
                 $"No column is named {FieldNames.List([.. missing.Select(field => field.Name)])}, so no record has a value there, "
                     + $"and {FormatNames(unused)} is not read. Use the same names in the header and in {SchemaConfig.Value}.");
         }

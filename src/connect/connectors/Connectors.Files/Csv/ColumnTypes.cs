@@ -18,7 +18,7 @@ internal enum CellKind
 /// The format of a column of dates or times; null if each cell must be unambiguous by itself.
 /// </param>
 /// <param name="Doubt">
-/// A notice that the type is only a guess, without the column's name at its start; null if the type is certain.
+/// A warning that the type is a guess, worded to follow "The column 'x' "; null if the type is certain.
 /// </param>
 internal sealed record CellType(CellKind Kind, char Point = '.', DateNotation? Spelling = null, string? Doubt = null)
 {
@@ -29,9 +29,9 @@ internal sealed record CellType(CellKind Kind, char Point = '.', DateNotation? S
 /// Decides how each column of a file is read. If a column does not show its decimal sign or its order of day and month,
 /// the other columns decide.
 /// </summary>
-/// <param name="typed">The columns to which the user's schema gives another type than text.</param>
+/// <param name="typedColumns">The columns to which the user's schema gives another type than text.</param>
 internal sealed class ColumnTypes(
-    CsvTable table, IReadOnlyList<CsvColumn> typed, CsvSettings settings, SchemaSettings schemas, ReadingRules rules)
+    CsvTable table, IReadOnlyList<CsvColumn> typedColumns, CsvSettings settings, SchemaSettings schemas, ReadingRules rules)
 {
     // The decimal sign of the file: the user's setting, or else the sign on which all columns of numbers agree. Columns
     // of text are not asked, because '1,2' in them may be a list.
@@ -39,12 +39,12 @@ internal sealed class ColumnTypes(
         settings.Point
             ?? FindUnanimousValue(
                 table.Columns.Where(column => column.Cells.Numbers.IsAll)
-                    .Union(typed)
+                    .Union(typedColumns)
                     .Select(column => column.Cells.Point));
 
     private readonly DateOrder? _order =
         FindUnanimousValue(
-            table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typed).Select(column => column.Cells.Order));
+            table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typedColumns).Select(column => column.Cells.Order));
 
     /// <summary>
     /// The type of a column that no schema describes. It stays a text unless all of its cells have one other type.
@@ -58,7 +58,7 @@ internal sealed class ColumnTypes(
 
         if (cells.IsText)
         {
-            // Digits that are no number are a code, such as a postal code, and are meant as text.
+            // Do not warn about digits that do not parse as a number: they are a code, such as a postal code.
             if (cells.Usual is { Mismatch: { } misfit } && !misfit.Text.All(char.IsAsciiDigit))
             {
                 return KeepAsText(CellReader.ExplainMismatch(cells, misfit, schemas.Dates));
@@ -122,8 +122,8 @@ internal sealed class ColumnTypes(
     }
 
     /// <summary>
-    /// Warns if the original texts cannot be restored from the parsed values. The column keeps its type, which earlier
-    /// files may have too.
+    /// Warns if the original text cannot be restored from the parsed values. The column still keeps its inferred type,
+    /// because earlier files may already have used that type.
     /// </summary>
     private string? FindLossWarning(ColumnGuess cells, CellType type)
     {

@@ -27,7 +27,7 @@ internal sealed record CsvDialect(
     /// <summary>The longest row, in bytes.</summary>
     public const int MaxRowLength = 16 << 20;
 
-    /// <summary>Whether what stands outside of quotes is left out.</summary>
+    /// <summary>Whether text outside quotes is discarded.</summary>
     public bool HasStrictQuotes { get; init; }
 
     private string WhitespaceCharacters => Separator == '\t' ? " " : " \t";

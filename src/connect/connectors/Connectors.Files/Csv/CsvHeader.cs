@@ -18,11 +18,11 @@ internal sealed partial record CsvHeader(
     /// </summary>
     private const int MaxWideTitles = 5;
 
-    /// <param name="begun">
+    /// <param name="storedStart">
     /// The guess that an earlier run stored in the offset; null for a new file. Only the user's settings override it.
     /// </param>
     public static CsvHeader Find(
-        CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules, TableStart? begun)
+        CsvSample sample, CsvSettings settings, HeaderGuess guess, ReadingRules rules, TableStart? storedStart)
     {
         var rows = sample.Rows;
         var first = settings.HasHeader == false ? 0 : CountTitles(sample, settings);
@@ -37,13 +37,13 @@ internal sealed partial record CsvHeader(
         }
 
         var storedFirst = -1;
-        if (begun is not null)
+        if (storedStart is not null)
         {
-            var headerRows = begun.HasNames ? 1 : 0;
-            storedFirst = sample.RowsBefore(begun.Line) - headerRows;
+            var headerRows = storedStart.HasNames ? 1 : 0;
+            storedFirst = sample.RowsBefore(storedStart.Line) - headerRows;
         }
 
-        var isHeaderOverridden = settings.HasHeader is not null && settings.HasHeader != begun?.HasNames;
+        var isHeaderOverridden = settings.HasHeader is not null && settings.HasHeader != storedStart?.HasNames;
         var isOverridden = settings.SkippedLines is not null || isHeaderOverridden;
         if (storedFirst >= 0 && storedFirst < rows.Count && !isOverridden)
         {
@@ -60,9 +60,9 @@ internal sealed partial record CsvHeader(
         }
 
         var (hasHeader, isSure) = settings.HasHeader is { } given ? (given, true) : guess.ClassifyRow(rows, first);
-        if (settings.HasHeader is null && first == storedFirst && hasHeader != begun!.HasNames)
+        if (settings.HasHeader is null && first == storedFirst && hasHeader != storedStart!.HasNames)
         {
-            hasHeader = begun.HasNames;
+            hasHeader = storedStart.HasNames;
             isSure = false;
         }
 

@@ -13,6 +13,8 @@ internal sealed class CsvRecordReader : RecordReader
     private readonly BadRecords _badRecords;
     private readonly CsvReader _reader;
     private CsvMalformedReason? _malformedReason;
+
+    /// <summary>How many rows have been read, including titles and the header.</summary>
     private long _row;
     private long _recordsToSkip;
 
@@ -160,7 +162,8 @@ internal sealed class CsvRecordReader : RecordReader
     }
 
     /// <summary>
-    /// Keeps the quotes of a cell that only begins with one, such as "Big" Joe, and those that are not doubled.
+    /// Restores quotes that are part of the text: those in a cell that starts but does not end with a quote, such as
+    /// <c>"Big" Joe</c>, and inner quotes that are not doubled.
     /// </summary>
     private ReadOnlySpan<byte> RestoreLiteralQuotes(int index, ReadOnlySpan<byte> text)
     {

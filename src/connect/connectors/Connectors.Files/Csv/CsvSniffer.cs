@@ -50,7 +50,7 @@ internal static class CsvSniffer
     /// <summary>A separator is certain if this share of the rows has the table's number of cells.</summary>
     private const double SureShare = 0.9;
 
-    /// <summary>The comma stands last, because it is also found in numbers and sentences.</summary>
+    /// <summary>The candidates in order of preference. The comma is last, because numbers and text contain it.</summary>
     private static readonly char[] Separators = ['\t', ';', '|', ','];
 
     public static CsvSample Find(OpenedFile file, CsvSettings settings, Encoding encoding)
@@ -93,10 +93,12 @@ internal static class CsvSniffer
     private static CsvSample ChooseBestSplit(List<CsvSample> splits, ReadingRules rules)
     {
         var candidates = splits.Where(split => split.Width > 1).ToList();
+
+        // Favor a consistent row width, and give more weight to splits with more columns.
         var best = candidates.MaxBy(split => split.Share * (1 - (1d / split.Width))) ?? splits[^1];
 
-        // The commas may be decimal signs. Prefer another certain separator, unless the commas outnumber its cells: a
-        // number has at most one.
+        // The commas may be decimal signs, so prefer another separator that splits consistently. A number has at most
+        // one comma, so this applies only if a row has no more commas than that separator yields cells.
         if (best.Dialect.Separator == ',')
         {
             best = candidates.Find(

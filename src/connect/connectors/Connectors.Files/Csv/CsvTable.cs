@@ -9,14 +9,14 @@ namespace Milena.Connectors.Files;
 internal sealed record CsvColumn(int Index, string Name, ColumnGuess Cells);
 
 /// <summary>What is known about a file after all of its rows have been examined.</summary>
-/// <param name="FirstRow">How many rows stand before the first row of data.</param>
+/// <param name="FirstRow">The index of the first data row.</param>
 /// <param name="Uncounted">
 /// How many rows stand before the row that offsets count as record 1. Unlike <c>FirstRow</c>, it stays the same when
 /// the user changes settings, so that stored offsets remain valid.
 /// </param>
-/// <param name="EndRow">The index of the first row behind the data.</param>
-/// <param name="Width">The most cells that a row may have.</param>
-/// <param name="Warnings">Notices about guesses that may be wrong, with the settings that decide.</param>
+/// <param name="EndRow">The index of the first row after the data.</param>
+/// <param name="Width">The maximum number of cells in a row.</param>
+/// <param name="Warnings">Warnings about guesses that may be wrong. Each names the setting that overrides it.</param>
 /// <param name="Problem">The message about the first bad row; null for none.</param>
 internal sealed record CsvTable(
     CsvDialect Dialect,
@@ -32,7 +32,7 @@ internal sealed record CsvTable(
 /// <summary>Reads all rows of a file before any is sent, so that the type of a column fits all of its cells.</summary>
 internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaSettings schemas)
 {
-    /// <summary>The most lines below a table that are taken for notes.</summary>
+    /// <summary>The maximum number of lines below a table that are treated as footnotes.</summary>
     private const int MaxNotes = 100;
 
     private const int RowsPerCancellationCheck = 4096;
@@ -135,15 +135,15 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
                 var lastFilled = CsvRows.FindLastFilledCell(reader);
                 var line = reader.LineNumber + dialect.SkippedLines;
                 var isHeader = fillers.IsHeader(reader);
-                var isRule = fillers.IsDashLine(reader, row);
-                if (lastFilled < 0 || isHeader || isRule)
+                var isDashLine = fillers.IsDashLine(reader, row);
+                if (lastFilled < 0 || isHeader || isDashLine)
                 {
                     if (isHeader)
                     {
                         firstRepeatedHeaderLine ??= line;
                     }
 
-                    if (isRule)
+                    if (isDashLine)
                     {
                         firstDashLine ??= line;
                     }
@@ -191,8 +191,7 @@ internal sealed class CsvExaminer(OpenedFile file, CsvSettings settings, SchemaS
         if (overlongRows > fittingRows && file.Rules != ReadingRules.First)
         {
             // Most rows have too many cells, so the separator or the header is probably wrong. Refuse the file even if
-            // bad records are tolerated:
-            // otherwise it would be moved or deleted as finished, with few of its rows sent.
+            // bad records are tolerated. Otherwise it would be moved or deleted as finished, with few of its rows sent.
             throw new DataException(problem!);
         }
 

@@ -5,7 +5,8 @@ internal sealed class DateStyle
 {
     private const int MillisecondDigits = 3;
 
-    // Bit N is set if the Nth number of some cell has a leading zero, or has one digit.
+    // Bit N refers to the Nth number in a date. It is set in _padded if some cell writes that number with a leading
+    // zero (05), and in _unpadded if some cell writes it as a single digit (5).
     private int _padded;
     private int _unpadded;
     private byte[]? _zone;

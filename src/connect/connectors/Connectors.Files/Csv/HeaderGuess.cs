@@ -196,8 +196,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             var cell = new ColumnGuess(dates, rules);
             var column = new ColumnGuess(dates, rules);
             var others = below.Where(other => i < other.Length).Select(other => other[i]).ToList();
-            cell.Add(Encoding.UTF8.GetBytes(text), 0);
-            others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), 0));
+            cell.Add(Encoding.UTF8.GetBytes(text), line: 0);
+            others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), line: 0));
             var isDate = cell.Dates.IsAll && !cell.Numbers.IsAll;
             if (cell.IsText)
             {
@@ -252,6 +252,8 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         }
     }
 
+    /// <summary>Counts the cells of a row by the evidence that they give for a header or for data.</summary>
+    /// <param name="Below">The rows below the row in question.</param>
     private sealed record Votes(List<string[]> Below)
     {
         /// <summary>Words above numbers, dates or booleans. They speak for a header.</summary>
@@ -266,7 +268,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         /// <summary>Usual names above other texts. They speak for a header, but weakly.</summary>
         public int UsualNames { get; set; }
 
-        /// <summary>Years above numbers that are no years: statistics have a column for each year.</summary>
+        /// <summary>Years above columns that do not hold years. Statistical tables have a column per year.</summary>
         public List<long> Years { get; } = [];
 
         public bool HasUniqueYears => Years.Distinct().Count() == Years.Count;
@@ -275,7 +277,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         public int Repeats { get; set; }
 
         /// <summary>
-        /// Digits that are no number, such as postal codes, above others of the same length. They speak for data.
+        /// Non-numeric digit strings, such as postal codes, above others of the same length. They indicate data.
         /// </summary>
         public int Codes { get; set; }
 

@@ -3,8 +3,8 @@ using System.Buffers.Text;
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Checks that one format writes all numbers of a column as their cells have them. Then each text can be restored from
-/// its number. Otherwise the column may hold codes: the versions 3.1 and 3.10 are one number.
+/// Checks whether all numbers in a column are written in the same format, so that parsing loses no information. If they
+/// are not, the column may hold codes: the versions 3.1 and 3.10, for example, would parse to the same number.
 /// </summary>
 /// <param name="point">The decimal sign with which the cells are read.</param>
 internal sealed class NumberStyle(char point)
@@ -29,7 +29,8 @@ internal sealed class NumberStyle(char point)
     private FormatChoice _exponentLetter;
     private FormatChoice _exponentPlus;
 
-    // Powers of ten. A format writes no exponent within a range (plain), and one below (small) and above it (large).
+    // A format uses plain notation within some range of magnitudes, and scientific notation for smaller and larger
+    // numbers. These fields hold the bounds seen so far, as powers of ten. The three ranges must not overlap.
     private int _leastPlain = int.MaxValue;
     private int _greatestPlain = int.MinValue;
     private int _greatestSmall = int.MinValue;
@@ -40,7 +41,7 @@ internal sealed class NumberStyle(char point)
     /// <summary>A cell that the format of the others would write differently; null if one format fits all.</summary>
     public Example? Irregular { get; private set; }
 
-    /// <param name="number">The cell with a plain minus. It is a number with this decimal sign.</param>
+    /// <param name="number">The cell with its minus normalized. It must be valid with this decimal sign.</param>
     public void Add(ReadOnlySpan<byte> cell, ReadOnlySpan<byte> number, long line)
     {
         if (Irregular is not null)
@@ -159,14 +160,15 @@ internal sealed class NumberStyle(char point)
         _greatestPlain = Math.Max(_greatestPlain, power);
     }
 
-    /// <param name="exponent">With its letter.</param>
+    /// <param name="exponent">The exponent, including its leading E or e.</param>
     private bool TryAddScientific(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals, ReadOnlySpan<byte> exponent)
     {
         var digits = exponent[1..].TrimStart("+-"u8);
         var isZero = whole is [(byte)'0']
             && !decimals.ContainsAnyExcept((byte)'0')
             && !digits.ContainsAnyExcept((byte)'0');
-        // Programs write one digit before the point. Without a point and a sign, as in 2E10, it is as likely a code.
+        // Real scientific notation has one digit before the point. A value with neither a point nor an exponent sign,
+        // such as 2E10, may just as well be an identifier.
         var isNormalized = isZero || whole is [not (byte)'0'];
         var mayBeCode = decimals.IsEmpty && digits.Length == exponent.Length - 1;
         if (!isNormalized || mayBeCode)

@@ -1,8 +1,7 @@
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Leaves out all that stands outside of quotes, except separators and line breaks. The quoted parts of one cell are
-/// joined.
+/// Discards all text outside quotes, except separators and line breaks. The quoted parts of a cell are joined.
 /// </summary>
 /// <param name="hasLineBreaks">Whether a quoted cell may continue on the next line.</param>
 internal sealed class StrictQuotesStream(Stream inner, byte separator, byte quote, bool hasLineBreaks)

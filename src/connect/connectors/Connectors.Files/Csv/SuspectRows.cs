@@ -83,8 +83,8 @@ internal sealed partial class SuspectRows(int width)
                 + "if all quotes are plain characters.";
         }
 
-        // A last row with an empty first cell may hold totals. That is no sign if more than two rows (units and totals)
-        // have an empty first cell.
+        // A last row with an empty first cell may hold totals, but only if such rows are rare: a table may have two,
+        // one for units and one for totals.
         var totals = _totalsLine;
         if (_hasLabels && _unlabeledCount <= 2)
         {
@@ -117,6 +117,7 @@ internal sealed partial class SuspectRows(int width)
             && TotalsLabel().IsMatch(label[..count]);
     }
 
+    /// <summary>Matches words for "total" and "subtotal" in several languages.</summary>
     [GeneratedRegex(
         "^(grand |sub-?|zwischen|gesamt)?(total[est]?|totaal|sum|summ[ae]|suma|gesamt|ergebnis|insgesamt|i alt|razem|итого|всего|合計|合计):?$",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

@@ -44,8 +44,8 @@ internal sealed partial class ElfFields
     {
         var entry = new Struct(Schema);
         var index = 0;
-        // Servers do not escape apostrophes. Joining the values between two of them would move all later values to
-        // other fields.
+        // Treat single quotes as quoting only if the value count is wrong otherwise. Servers do not escape apostrophes,
+        // and joining the text between two of them would shift all later values into the wrong fields.
         var usesSingleQuotes = line.Contains('\'', StringComparison.Ordinal)
             && PlainValue().Count(line) != _names.Length;
         var values = usesSingleQuotes ? Value() : PlainValue();
@@ -131,8 +131,8 @@ internal sealed partial class ElfFields
     }
 
     /// <summary>
-    /// A value: in double quotes, in which a quote is doubled; in single quotes, which belong to it; or all up to the
-    /// next space or tab.
+    /// Matches one value: a double-quoted string with inner quotes doubled, a single-quoted string (whose quotes stay
+    /// in the value), or any text up to the next space or tab.
     /// </summary>
     [GeneratedRegex("""
         "(?>(?:[^"]+|"")*)"(?![^ \t])|'(?>[^']*)'(?![^ \t])|[^ \t]+

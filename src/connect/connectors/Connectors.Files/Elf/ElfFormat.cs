@@ -18,7 +18,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
-        // Nothing is sent from a file that is refused, so that the corrected file creates no duplicates.
+        // Validate the whole file first. If part of a bad file were sent, the corrected file would create duplicates.
         using (var trial =
             new Reader(file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, null, isTolerant, [])))
         {

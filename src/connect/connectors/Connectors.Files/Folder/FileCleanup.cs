@@ -52,7 +52,7 @@ internal sealed class FileCleanup(SpoolSettings settings)
         {
             Directory.CreateDirectory(folder);
             using var _ = File.Create(
-                Path.Combine(folder, $".milena-{Guid.NewGuid():N}.tmp"), 1, FileOptions.DeleteOnClose);
+                Path.Combine(folder, $".milena-{Guid.NewGuid():N}.tmp"), bufferSize: 1, FileOptions.DeleteOnClose);
         }
     }
 
@@ -84,8 +84,9 @@ internal sealed class FileCleanup(SpoolSettings settings)
             return;
         }
 
-        for (var folder = Path.GetDirectoryName(file.Path)!; folder.Length
-            > settings.Input.Length; folder = Path.GetDirectoryName(folder)!)
+        for (var folder = Path.GetDirectoryName(file.Path)!;
+            folder.Length > settings.Input.Length;
+            folder = Path.GetDirectoryName(folder)!)
         {
             try
             {

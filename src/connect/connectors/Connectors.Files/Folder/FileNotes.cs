@@ -28,8 +28,7 @@ internal sealed class FileNotes(IPluginContext context)
 
         _last = (file, sentences);
         _names.Remove(file);
-        // Pass null on even for a file without a notice here: the status may still hold a notice from an earlier run of
-        // the task.
+        // Forward a null even if this instance has no notice for the file, to clear a notice from an earlier task run.
         context.ReportStatus(file, sentences);
         if (sentences is null)
         {

@@ -24,12 +24,12 @@ internal sealed class FileStates
     public FileOffset? FindOffset(string name) => _states.GetValueOrDefault(name)?.Place;
 
     /// <summary>Skips the file until it changes.</summary>
-    public void Finish(FoundFile file, FileOffset? place) =>
-        _states[file.Name] = new State(file.Length, file.Modified, long.MaxValue, place);
+    public void Finish(FoundFile file, FileOffset? offset) =>
+        _states[file.Name] = new State(file.Length, file.Modified, long.MaxValue, offset);
 
     /// <summary>Skips the file until it changes, or until the given timestamp.</summary>
-    public void Postpone(FoundFile file, FileOffset? place, long until) =>
-        _states[file.Name] = new State(file.Length, file.Modified, until, place);
+    public void Postpone(FoundFile file, FileOffset? offset, long until) =>
+        _states[file.Name] = new State(file.Length, file.Modified, until, offset);
 
     public void Forget(string name) => _states.Remove(name);
 

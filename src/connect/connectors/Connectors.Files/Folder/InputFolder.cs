@@ -3,8 +3,8 @@ using System.IO.Enumeration;
 namespace Milena.Connectors.Files;
 
 /// <summary>Finds the files that a task is to read.</summary>
-/// <param name="endings">The extensions that are read if the user gives no pattern; empty for all.</param>
-internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> endings)
+/// <param name="extensions">The extensions that are read if the user gives no pattern; empty for all.</param>
+internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> extensions)
 {
     private const string GzipExtension = ".gz";
     private const uint FnvOffsetBasis = 2166136261;
@@ -71,7 +71,7 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
             name = name[..^GzipExtension.Length];
         }
 
-        return endings.Count == 0 || endings.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+        return extensions.Count == 0 || extensions.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>Divides the files among the tasks by a hash (FNV-1a) that is the same in every process.</summary>
