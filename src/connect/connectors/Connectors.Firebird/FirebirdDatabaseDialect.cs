@@ -9,8 +9,8 @@ namespace Milena.Connectors.Firebird;
 
 /// <summary>A Firebird server of version 3.0.4 or later.</summary>
 /// <remarks>
-/// Its provider's <c>GetSchema</c> needs the culture en-US, which the program does not have. So the dialect reads the
-/// catalog.
+/// The ADO.NET provider's <c>GetSchema</c> needs the en-US culture, which is not available in this process. The dialect
+/// therefore queries the system tables directly.
 /// </remarks>
 public sealed class FirebirdDatabaseDialect : DatabaseDialect
 {
@@ -18,7 +18,7 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
     private const int MaxPrecision = 18;
 
     /// <summary>
-    /// The scale of a new column for decimals that have none, or more than <see cref="MaxPrecision"/>.
+    /// The scale of a new decimal column if the value's scale is unlimited or exceeds <see cref="MaxPrecision"/>.
     /// </summary>
     private const int FallbackScale = 6;
 
@@ -67,7 +67,9 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
         ORDER BY c.RDB$FIELD_POSITION
         """;
 
-    /// <remarks>Firebird gives the number of a dropped table to a later one, but never its security class.</remarks>
+    /// <remarks>
+    /// The security class identifies the table: Firebird reuses a dropped table's ID, but never its security class.
+    /// </remarks>
     public override string TableIdSql =>
         "SELECT TRIM(RDB$SECURITY_CLASS) FROM RDB$RELATIONS WHERE RDB$RELATION_NAME = CAST(@name AS VARCHAR(300))";
 
@@ -140,7 +142,7 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
 
     public override string Select(string column, TypeName type) => type switch
     {
-        // The provider takes 16 bytes for a GUID.
+        // The provider reads any 16-byte binary column as a GUID. Widening the column to 17 bytes prevents that.
         { Name: "varbinary", First: 16 } => $"CAST({column} AS VARCHAR(17) CHARACTER SET OCTETS)",
         { Name: "int128" or "decfloat" or "time with time zone" }
             or { Name: "decimal" or "numeric", First: > MaxPrecision } =>
@@ -162,7 +164,7 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
         {
             (_, DateTimeOffset moment) => new FbZonedDateTime(moment.UtcDateTime, "UTC"),
 
-            // The provider would cut the decimals that the column lacks.
+            // Round to the column's scale, because the provider would truncate the extra decimal places.
             (BigDecimal number, _) when type is { First: <= MaxPrecision, Second: { } scale } =>
                 decimal.Round((decimal)number, scale, MidpointRounding.AwayFromZero),
             (BigDecimal, string) => throw new DataException("Firebird's provider writes at most 28 digits."),

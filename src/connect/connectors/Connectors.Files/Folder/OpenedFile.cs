@@ -13,7 +13,7 @@ internal sealed class OpenedFile : IDisposable
     /// <summary>How many bytes at the start and at the end make the fingerprint.</summary>
     private const int FingerprintBytes = 4096;
 
-    /// <summary>Ctrl+Z, with which programs of DOS end a text.</summary>
+    /// <summary>Ctrl+Z, the end-of-file marker that DOS programs write.</summary>
     private const byte EndMark = 0x1A;
 
     private readonly SafeFileHandle _handle;
@@ -96,9 +96,10 @@ internal sealed class OpenedFile : IDisposable
         RandomAccess.GetLength(_handle) != Found.Length || File.GetLastWriteTimeUtc(_handle) != Found.Modified;
 
     /// <summary>
-    /// A fingerprint of the file's first bytes. It shows whether they are still the bytes that were read.
+    /// Hashes the start and the end of a prefix of the file, to detect whether that prefix has changed since it was
+    /// read.
     /// </summary>
-    /// <param name="length">How many bytes it covers; at most the length of the file.</param>
+    /// <param name="length">The length of the prefix; at most the length of the file.</param>
     public string ComputeFingerprint(long length)
     {
         var count = (int)Math.Min(length, FingerprintBytes);

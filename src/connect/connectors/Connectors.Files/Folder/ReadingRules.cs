@@ -4,12 +4,13 @@ namespace Milena.Connectors.Files;
 /// The edition of the rules that find a file's header, types and records. It is stored in the offset.
 /// </summary>
 /// <remarks>
-/// An offset counts records. Other rules may count them differently or give them other fields, so a file is read to its
-/// end by the rules with which it was begun. A change that only adds a notice needs no new edition.
+/// An offset is a count of records. A later edition may count records differently or give them different fields, so a
+/// partly read file is finished with the edition that it was started with. A change that only adds a notice needs no
+/// new edition.
 /// </remarks>
 internal enum ReadingRules
 {
-    /// <summary>For offsets that name no edition.</summary>
+    /// <summary>The edition that is assumed if the stored offset has none.</summary>
     First = 1,
 
     Second = 2,

@@ -182,10 +182,10 @@ internal static class SpoolConfig
     public static Encoding? FindCharset(ConfigValues config) =>
         config.Find(Charset) is { } name ? Encodings.Find(name) : null;
 
-    public static Func<object, string?> AtLeast(long least) => value =>
+    public static Func<object, string?> AtLeast(long minimum) => value =>
     {
         var number = Convert.ToInt64(value, System.Globalization.CultureInfo.InvariantCulture);
-        return number < least ? $"Write a number of at least {least}" : null;
+        return number < minimum ? $"Write a number of at least {minimum}" : null;
     };
 
     /// <exception cref="ArgumentException">The pattern is not a regular expression.</exception>

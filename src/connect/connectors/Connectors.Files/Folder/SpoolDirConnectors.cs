@@ -3,7 +3,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>What the connectors for folders have in common.</summary>
+/// <summary>The base class of the source connectors that read files from a folder.</summary>
 public abstract class SpoolDirSourceConnector : SourceConnector
 {
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
@@ -17,7 +17,7 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     {
         try
         {
-            _ = CreateFormat(config, SpoolSettings.FromConfig(config, ""));
+            _ = CreateFormat(config, SpoolSettings.FromConfig(config, connector: ""));
             return new([]);
         }
         catch (ConfigException e)
@@ -72,7 +72,7 @@ public abstract class SpoolDirSourceConnector : SourceConnector
     /// finished file that a crash left in the folder from a file that the user put back to be read again.
     /// </summary>
     public override bool? IsExactlyOnce(ConfigValues config) =>
-        SpoolSettings.FromConfig(config, "").Cleanup == CleanupPolicy.NONE;
+        SpoolSettings.FromConfig(config, connector: "").Cleanup == CleanupPolicy.NONE;
 
     public override void CheckOffset(
         IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
@@ -182,7 +182,7 @@ public sealed class SpoolDirAvroSourceConnector : SpoolDirSourceConnector
         new AvroFileFormat(settings.IsTolerant);
 }
 
-/// <summary>Brings whole files into a topic, a record each.</summary>
+/// <summary>Writes each file to a topic as a single record.</summary>
 [Plugin("com.github.jcustenborder.kafka.connect.spooldir.SpoolDirBinaryFileSourceConnector")]
 public sealed class SpoolDirBinaryFileSourceConnector : SpoolDirSourceConnector
 {

@@ -3,8 +3,8 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>What a task knows about its folder.</summary>
-/// <param name="Pattern">Null for the usual extensions of the format.</param>
+/// <summary>The parsed settings of a task that reads files from a folder.</summary>
+/// <param name="Pattern">Selects files by name; null to select them by the usual extensions of the format.</param>
 /// <param name="MinimumAge">Null if the user has not set it.</param>
 /// <param name="IsTolerant">Whether bad records are left out and the rest of their file is read.</param>
 internal sealed record SpoolSettings(

@@ -17,10 +17,16 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long an empty file must be unchanged before it is read.</summary>
     private static readonly TimeSpan EmptyFileAge = TimeSpan.FromMinutes(1);
 
     private readonly FileStates _states = new();
+
+    /// <summary>
+    /// Files that have been read and await cleanup, each with the task's total of sent records at the end of that file.
+    /// </summary>
     private readonly Queue<(FoundFile File, long Sent)> _finishedFiles = [];
+
     private readonly Queue<FoundFile> _filesToRead = [];
     private ISourceTaskContext _context = null!;
     private SpoolSettings _settings = null!;
@@ -68,7 +74,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             }
         }
 
-        // Listing a large folder is slow. The pause keeps it to a tenth of the task's time.
+        // Listing a large folder is slow. Pausing nine times as long limits listing to a tenth of the task's time.
         var minPause = _listingTime * 9;
         var pause = minPause > _settings.EmptyWait ? minPause : _settings.EmptyWait;
         await Task.Delay(pause, cancellation);
@@ -184,18 +190,18 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         return Path.GetFileName(Directory.EnumerateFiles(_settings.Error, "*", options).FirstOrDefault());
     }
 
-    private void ReportFolderStatus(string? sentence)
+    private void ReportFolderStatus(string? message)
     {
-        if (sentence != _folderNote)
+        if (message != _folderNote)
         {
-            _folderNote = sentence;
-            _context.ReportStatus("folder", sentence);
+            _folderNote = message;
+            _context.ReportStatus("folder", message);
         }
     }
 
     /// <summary>
-    /// Whether a file is old enough to read. A time far in the future counts as old: it comes from another machine's
-    /// clock.
+    /// Whether a file is old enough to read. A modification time far in the future counts as old, because it comes from
+    /// another machine's clock.
     /// </summary>
     private bool IsOldEnough(FoundFile file, DateTime now)
     {
@@ -300,7 +306,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
     /// <summary>
     /// How many records to skip. A program that buffers its output may stop in the middle of a line and continue much
-    /// later. That line is then sent again, whole.
+    /// later. If the last line that was sent was incomplete, it is not skipped, so that the complete line is sent.
     /// </summary>
     private long CountRecordsToSkip(FileOffset offset, OpenedFile file)
     {

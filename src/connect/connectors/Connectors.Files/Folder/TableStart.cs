@@ -1,8 +1,8 @@
 namespace Milena.Connectors.Files;
 
 /// <summary>
-/// Where the data rows of a CSV file begin. The offset stores this, because a new guess could differ after rows were
-/// appended, and the offset would then count other rows.
+/// Where the data rows of a CSV file begin. The offset stores this, because detecting it again after rows were appended
+/// could give a different result, and the offset's row count would then refer to the wrong rows.
 /// </summary>
 /// <param name="Line">The line of the first row that was counted.</param>
 /// <param name="HasNames">Whether the row above it was taken for the header.</param>

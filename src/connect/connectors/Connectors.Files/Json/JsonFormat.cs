@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Objects in JSON, as structs of one schema.</summary>
+/// <summary>Reads the objects of a JSON file as structs that share one schema.</summary>
 internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool isTolerant) : FileFormat
 {
     public override IReadOnlyList<string> Endings => PlainJsonFormat.Names;
@@ -13,17 +13,18 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
     {
         var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
         var inferenceNotes = isTolerant ? null : notes;
-        var value = schemas.Value
+        var valueSchema = schemas.Value
             ?? InferSchema(file, encoding, new BadRecords(file, inferenceNotes, isTolerant, notices), cancellation);
-        var key = schemas.ResolveKeySchema(value);
-        var clock = RecordClock.Create(schemas, value);
+        var keySchema = schemas.ResolveKeySchema(valueSchema);
+        var clock = RecordClock.Create(schemas, valueSchema);
         var rounded = new RoundedNumbers();
         var data = new JsonData(schemas.Dates, schemas.Value is null ? rounded : null);
         var warnings = notices.Concat(data.GetWarnings()).Concat(rounded.GetWarnings());
         var mayHaveBadRecords = schemas.Value is not null || clock is not null;
         if (!isTolerant && mayHaveBadRecords)
         {
-            // Nothing is sent from a file with a bad record, so that the corrected file creates no duplicates.
+            // Validate the whole file first. If a record is bad, nothing is sent, so reading the corrected file later
+            // creates no duplicates.
             using var trial = CreateReader();
             while (trial.TryRead(out _))
             {
@@ -44,9 +45,9 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
                 throw CreateNotAnObjectError();
             }
 
-            var fields = (Struct)data.Read(value, document.RootElement, "The object")!;
+            var fields = (Struct)data.Read(valueSchema, document.RootElement, "The object")!;
             return new FileRecord(
-                number, json.Length, value, fields, key, SchemaSettings.ExtractKey(key, fields), clock?.Read(fields));
+                number, json.Length, valueSchema, fields, keySchema, SchemaSettings.ExtractKey(keySchema, fields), clock?.Read(fields));
         }
     }
 
@@ -102,6 +103,7 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
         var rounded = new RoundedNumbers();
         if (!isTolerant)
         {
+            // Check the syntax of the whole file before any record is sent.
             using var trial = CreateReader((number, _) => new FileRecord(number, 0, null, null));
             while (trial.TryRead(out _))
             {

@@ -24,7 +24,7 @@ internal sealed class JsonGuess
         Object = 16,
         Array = 32,
 
-        /// <summary>A whole number with more digits than floating-point numbers have.</summary>
+        /// <summary>An integer that is too large for a double to hold exactly.</summary>
         Long = 64,
     }
 
@@ -76,7 +76,7 @@ internal sealed class JsonGuess
         }
     }
 
-    /// <summary>The schema of the records themselves.</summary>
+    /// <summary>Builds a struct schema from the fields seen so far.</summary>
     public Schema ToStruct(string name, FieldTypes types)
     {
         var fields = new List<Field>();

@@ -51,8 +51,8 @@ internal sealed partial class JsonRecordReader(
     public override void Dispose() => _values.Dispose();
 
     /// <summary>
-    /// Replaces each escaped half of a surrogate pair that stands alone with U+FFFD, because .NET refuses it. Programs
-    /// write such halves when they cut a text within an emoji.
+    /// Replaces each escaped lone surrogate with U+FFFD, because .NET rejects lone surrogates. Programs write them when
+    /// they truncate a string in the middle of an emoji.
     /// </summary>
     private static ReadOnlyMemory<byte> ReplaceLoneSurrogates(ReadOnlyMemory<byte> json)
     {
@@ -67,6 +67,7 @@ internal sealed partial class JsonRecordReader(
         return Encoding.Latin1.GetBytes(repaired);
     }
 
+    /// <summary>Matches an escaped surrogate pair, a lone surrogate (group "half"), or any other escape.</summary>
     [GeneratedRegex(@"\\u[dD][89abAB]..\\u[dD][c-fC-F]..|(?<half>\\u[dD][89a-fA-F]..)|\\.")]
     private static partial Regex Escape();
 

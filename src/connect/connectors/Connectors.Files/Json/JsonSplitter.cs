@@ -27,7 +27,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     private bool _isInArray;
     private bool _isAtLineStart = true;
 
-    /// <summary>The line that the reading has reached, from 1.</summary>
+    /// <summary>The current line number, starting at 1.</summary>
     public long Line { get; private set; } = 1;
 
     /// <summary>The line of the first comment so far; null if there was none.</summary>
@@ -53,7 +53,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
                 return false;
             }
 
-            // A comment is passed over like white space, so that an array may begin or end behind it.
+            // Skip a comment like white space, so that the outer array's bracket is still recognized after it.
             var isComment = _buffer[_start] == '/' && rules != ReadingRules.First;
             var length = BufferNextValue(isComment);
             value = _buffer.AsMemory(_start, length);

@@ -17,7 +17,10 @@ internal sealed class RoundedNumbers
         }
     }
 
-    /// <param name="number">It is read as <paramref name="value"/>.</param>
+    /// <summary>Remembers the number if it is the first that loses digits.</summary>
+    /// <param name="number">The number as it is written in the file.</param>
+    /// <param name="value">The double that the number was parsed to.</param>
+    /// <returns><paramref name="value"/>, unchanged.</returns>
     public double Check(JsonElement number, double value)
     {
         var text = JsonMarshal.GetRawUtf8Value(number);

@@ -5,7 +5,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>Appends the values of records to a file, a line each.</summary>
+/// <summary>Appends the value of each record to a file as one line.</summary>
 [Plugin("org.apache.kafka.connect.file.FileStreamSinkConnector")]
 public sealed class FileStreamSinkConnector : SinkConnector
 {
@@ -117,7 +117,7 @@ internal sealed class FileStreamSinkTask : SinkTask
         }
         catch (UnauthorizedAccessException)
         {
-            // The node may write the file but not read it.
+            // The process has permission to write the file, but not to read it.
             return false;
         }
     }

@@ -152,8 +152,11 @@ internal sealed class FileStreamSourceTask : SourceTask
                 _partition, new LineOffset(line.End, head), _topic, Schema.String, line.Text, Timestamp: now));
     }
 
-    /// <summary>Checks the file that has the path now. It may have replaced the file that is open.</summary>
-    /// <returns>Whether the task has switched to that file, because it has the same start and is longer.</returns>
+    /// <summary>Opens the path again, because a new file may have replaced the one that is open.</summary>
+    /// <returns>
+    /// True if the task now reads the newly opened file: either no file was open, or the new file has the same first
+    /// bytes and is longer.
+    /// </returns>
     private bool TryReopenFile()
     {
         FileStream? file;
@@ -211,11 +214,11 @@ internal sealed class FileStreamSourceTask : SourceTask
         }
     }
 
-    private void ReportStatusUntilOpened(string? sentence)
+    private void ReportStatusUntilOpened(string? message)
     {
         if (_file is null)
         {
-            _context.ReportStatus("file", sentence);
+            _context.ReportStatus("file", message);
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     /// <summary>The position of the first line that was not valid UTF-8; null if all lines were valid.</summary>
     public long? FirstInvalid { get; private set; }
 
-    /// <returns>False where there is no whole line now.</returns>
+    /// <returns>False if no complete line is available yet.</returns>
     /// <exception cref="InvalidDataException">A line is too long.</exception>
     public bool TryRead(out string line)
     {

@@ -18,6 +18,7 @@ internal sealed class AvroSamples
     private readonly SampleText _texts = new();
     private int _depth;
 
+    /// <summary>Generates a value for the record with the given sequence number.</summary>
     private delegate object? Maker(long number, Random random);
 
     /// <exception cref="ConfigException">The text is not the schema of a record, or uses an unsupported feature.</exception>
@@ -185,12 +186,12 @@ internal sealed class AvroSamples
     {
         var item = ParseType(type.GetProperty("items"), default);
         var schema = Schema.OfArray(item.Schema);
-        var (least, greatest) = hints.GetLengthRange();
+        var (minLength, maxLength) = hints.GetLengthRange();
         return new Part(schema, FindOptionsGenerator(schema, hints) ?? GenerateArray);
 
         List<object?> GenerateArray(long number, Random random)
         {
-            var count = random.Next(least, greatest);
+            var count = random.Next(minLength, maxLength);
             return Enumerable.Range(0, count).Select(_ => item.Make(number, random)).ToList();
         }
     }
@@ -199,16 +200,16 @@ internal sealed class AvroSamples
     {
         var item = ParseType(type.GetProperty("values"), default);
         var schema = Schema.OfMap(Schema.String, item.Schema);
-        var (least, greatest) = hints.GetLengthRange();
-        var keys = _texts.CreateGenerator(new SampleArguments(hints.Find("keys") ?? default));
+        var (minLength, maxLength) = hints.GetLengthRange();
+        var generateKey = _texts.CreateGenerator(new SampleArguments(hints.Find("keys") ?? default));
         return new Part(schema, FindOptionsGenerator(schema, hints) ?? GenerateMap);
 
         Dictionary<object, object?> GenerateMap(long number, Random random)
         {
             var map = new Dictionary<object, object?>();
-            for (var left = random.Next(least, greatest); left > 0; left--)
+            for (var left = random.Next(minLength, maxLength); left > 0; left--)
             {
-                map[keys(number, random)] = item.Make(number, random);
+                map[generateKey(number, random)] = item.Make(number, random);
             }
 
             return map;
@@ -240,9 +241,9 @@ internal sealed class AvroSamples
         return part;
     }
 
-    private static Maker CreateBytesGenerator(int least, int greatest) => (_, random) =>
+    private static Maker CreateBytesGenerator(int minLength, int maxLength) => (_, random) =>
     {
-        var length = least == greatest ? least : random.Next(least, greatest);
+        var length = minLength == maxLength ? minLength : random.Next(minLength, maxLength);
         var bytes = new byte[length];
         random.NextBytes(bytes);
         return bytes;

@@ -219,7 +219,7 @@ internal static class CompanySamples
         {
             var person = Person.Of(random.Between(1000, 1099));
             var traits = person.Traits();
-            // Numbers of this form are never assigned to real people.
+            // Social security numbers that start with 000 are never assigned to real people.
             return
             [
                 person.Number, // employee_id

@@ -80,9 +80,9 @@ public sealed class DatagenConnector : SourceConnector
     public override SourceTask CreateTask() => new DatagenTask();
 
     /// <exception cref="ConfigException">The schema cannot be used, or it lacks the key's field.</exception>
-    internal static SampleKind ResolveKind(ConfigValues config, Action<string>? tell = null)
+    internal static SampleKind ResolveKind(ConfigValues config, Action<string>? reportNotice = null)
     {
-        var kind = LoadKind(config, tell);
+        var kind = LoadKind(config, reportNotice);
         var field = config.Find(KeyField);
         if (string.IsNullOrEmpty(field))
         {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>People who do not exist. A number always gives the same person, so that topics can be joined.</summary>
+/// <summary>A fictional person. The same number always gives the same person, so that topics can be joined.</summary>
 internal sealed record Person(int Number, string FirstName, string LastName, string Gender)
 {
     private static readonly (string Name, string Gender)[] FirstNames =

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>What a schema says about the values of one field. Upper bounds are exclusive.</summary>
+/// <summary>The <c>arg.properties</c> that constrain a field's generated values. Upper bounds are exclusive.</summary>
 internal readonly struct SampleArguments(JsonElement json)
 {
     private const int MaxItems = 10_000;
@@ -110,9 +110,9 @@ internal readonly struct SampleArguments(JsonElement json)
 
     private static JsonElement? FindProperty(JsonElement json, string name) => json.TryGetProperty(name, out var value) ? value : null;
 
-    private static void EnsureValidBounds(bool isPossible)
+    private static void EnsureValidBounds(bool areValid)
     {
-        if (!isPossible)
+        if (!areValid)
         {
             throw new FormatException("A range, a length or an iteration has bounds that leave no value");
         }

@@ -12,11 +12,11 @@ internal sealed partial class SampleText
 
     private readonly Chance _chance = new();
 
-    public Func<long, Random, string> CreateGenerator(SampleArguments given)
+    public Func<long, Random, string> CreateGenerator(SampleArguments arguments)
     {
-        var prefix = given.GetText("prefix");
-        var suffix = given.GetText("suffix");
-        var generate = ChooseGenerator(given);
+        var prefix = arguments.GetText("prefix");
+        var suffix = arguments.GetText("suffix");
+        var generate = ChooseGenerator(arguments);
         if (prefix.Length == 0 && suffix.Length == 0)
         {
             return generate;
@@ -45,6 +45,7 @@ internal sealed partial class SampleText
 
     private Func<long, Random, string> CreateRegexGenerator(string regex)
     {
+        // A count with more than four digits is over the limit, and is not parsed because it could overflow.
         if (Repeats().Matches(regex)
             .Any(match => match.ValueSpan.Length > 4 || int.Parse(match.ValueSpan, CultureInfo.InvariantCulture) > MaxRepeats))
         {
@@ -68,6 +69,7 @@ internal sealed partial class SampleText
         };
     }
 
+    /// <summary>Matches each count in a quantifier such as {3} or {2,5}.</summary>
     [GeneratedRegex(@"(?<=\{(\d*,)?)\d+(?=(,\d*)?\})")]
     private static partial Regex Repeats();
 

@@ -273,9 +273,9 @@ internal static class ShopSamples
             "cancelled", // status
         ]);
 
-    private static string ShoeId(int index) => CreateStableId(1, index);
+    private static string ShoeId(int index) => CreateStableId(kind: 1, index);
 
-    private static string CustomerId(int index) => CreateStableId(2, index);
+    private static string CustomerId(int index) => CreateStableId(kind: 2, index);
 
     private static string CreateStableId(int kind, int index)
     {

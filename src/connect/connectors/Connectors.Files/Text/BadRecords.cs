@@ -27,10 +27,11 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
     public bool ChecksSkipped => isTolerant;
 
     /// <param name="cause">
-    /// Its message begins with the file's name, the place in it and a colon, where the reader knows the place.
+    /// The error. If the reader knows the position, the message has the form "file name, position: reason".
     /// </param>
     /// <param name="number">
-    /// That of the record. One that an earlier run has passed is counted in the notice, but is not reported again.
+    /// The record's number. A record that an earlier run already handled is counted in the notice, but is not reported
+    /// as dropped again.
     /// </param>
     /// <exception cref="DataException">Bad records are not tolerated.</exception>
     public void Add(DataException cause, long number)
@@ -72,12 +73,12 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
     /// Puts the count of bad records and the other notices into the task's status. The reader calls it again at the end
     /// of the file.
     /// </summary>
-    /// <param name="last">One more notice; null for none.</param>
-    public void Report(string? last = null)
+    /// <param name="extraNotice">One more notice; null for none.</param>
+    public void Report(string? extraNotice = null)
     {
         var subject = _count == 1 ? "record is" : "records are";
         var summary = _count == 0 ? null : $"{_count} bad {subject} left out. The first: {_firstMessage}";
-        var sentences = string.Join(' ', others.Prepend(summary).Append(last).OfType<string>());
+        var sentences = string.Join(' ', others.Prepend(summary).Append(extraNotice).OfType<string>());
         if (sentences.Length > 0)
         {
             notes?.Report(file.Name, sentences);

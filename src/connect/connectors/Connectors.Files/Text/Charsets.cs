@@ -24,14 +24,14 @@ internal static class Charsets
     };
 
     /// <summary>
-    /// Stands for UTF-8 with invalid bytes. Such a file is transcoded to replace those bytes, because the JSON reader
-    /// takes only valid UTF-8.
+    /// A sentinel, compared by reference, for UTF-8 with invalid bytes. Such a file is transcoded to replace those
+    /// bytes, because the JSON reader accepts only valid UTF-8.
     /// </summary>
     private static readonly UTF8Encoding DamagedUtf8 = new();
 
     /// <param name="given">The value of <paramref name="setting"/>; null to guess.</param>
     /// <param name="notices">What the user must know about the character set: one notice, or none.</param>
-    /// <exception cref="DataException">The file is no text, or no character set fits it.</exception>
+    /// <exception cref="DataException">The file is not a text file, or no character set fits it.</exception>
     public static Encoding ResolveEncoding(
         OpenedFile file,
         Encoding? given,

@@ -14,36 +14,36 @@ internal sealed class DateNotations
 
     private static readonly DateNotation[] BuiltInFormats =
     [
-        new("yyyy-MM-dd", false),
-        new("yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", true),
-        new("yyyy-MM-dd HH:mm:ss.FFFFFFFK", true),
-        new("yyyy-MM-dd HH:mm:ss.FFFFFFF zzz", true),
-        new("yyyy-MM-dd HH:mm:ss.FFFFFFF 'UTC'", true),
-        new("yyyy-MM-dd'T'HH:mmK", true),
-        new("yyyy-MM-dd H:mm", true),
-        new("yyyy/M/d", false),
-        new("yyyy/M/d H:mm", true),
-        new("yyyy/M/d H:mm:ss", true),
-        new("yyyy.M.d", false),
-        new("d.M.yyyy", false),
-        new("d.M.yyyy H:mm", true),
-        new("d.M.yyyy H:mm:ss", true),
-        new("d.M.yy", false),
-        new("d MMM yyyy", false),
-        new("d MMMM yyyy", false),
-        new("d-MMM-yyyy", false),
-        new("d-MMM-yy", false),
-        new("MMM d, yyyy", false),
-        new("MMMM d, yyyy", false),
-        .. CreateForBothOrders("{0}/{1}/yyyy", false),
-        .. CreateForBothOrders("{0}/{1}/yy", false),
-        .. CreateForBothOrders("{0}-{1}-yyyy", false),
-        .. CreateForBothOrders("{0}/{1}/yyyy H:mm", true),
-        .. CreateForBothOrders("{0}/{1}/yyyy H:mm:ss", true),
-        .. CreateForBothOrders("{0}/{1}/yyyy h:mm tt", true),
-        .. CreateForBothOrders("{0}/{1}/yyyy h:mm:ss tt", true),
-        .. CreateForBothOrders("{0}-{1}-yyyy H:mm", true),
-        .. CreateForBothOrders("{0}-{1}-yyyy H:mm:ss", true),
+        new("yyyy-MM-dd", HasTime: false),
+        new("yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", HasTime: true),
+        new("yyyy-MM-dd HH:mm:ss.FFFFFFFK", HasTime: true),
+        new("yyyy-MM-dd HH:mm:ss.FFFFFFF zzz", HasTime: true),
+        new("yyyy-MM-dd HH:mm:ss.FFFFFFF 'UTC'", HasTime: true),
+        new("yyyy-MM-dd'T'HH:mmK", HasTime: true),
+        new("yyyy-MM-dd H:mm", HasTime: true),
+        new("yyyy/M/d", HasTime: false),
+        new("yyyy/M/d H:mm", HasTime: true),
+        new("yyyy/M/d H:mm:ss", HasTime: true),
+        new("yyyy.M.d", HasTime: false),
+        new("d.M.yyyy", HasTime: false),
+        new("d.M.yyyy H:mm", HasTime: true),
+        new("d.M.yyyy H:mm:ss", HasTime: true),
+        new("d.M.yy", HasTime: false),
+        new("d MMM yyyy", HasTime: false),
+        new("d MMMM yyyy", HasTime: false),
+        new("d-MMM-yyyy", HasTime: false),
+        new("d-MMM-yy", HasTime: false),
+        new("MMM d, yyyy", HasTime: false),
+        new("MMMM d, yyyy", HasTime: false),
+        .. CreateForBothOrders("{0}/{1}/yyyy", hasTime: false),
+        .. CreateForBothOrders("{0}/{1}/yy", hasTime: false),
+        .. CreateForBothOrders("{0}-{1}-yyyy", hasTime: false),
+        .. CreateForBothOrders("{0}/{1}/yyyy H:mm", hasTime: true),
+        .. CreateForBothOrders("{0}/{1}/yyyy H:mm:ss", hasTime: true),
+        .. CreateForBothOrders("{0}/{1}/yyyy h:mm tt", hasTime: true),
+        .. CreateForBothOrders("{0}/{1}/yyyy h:mm:ss tt", hasTime: true),
+        .. CreateForBothOrders("{0}-{1}-yyyy H:mm", hasTime: true),
+        .. CreateForBothOrders("{0}-{1}-yyyy H:mm:ss", hasTime: true),
     ];
 
     private readonly DateNotation[] _formats;
@@ -73,6 +73,7 @@ internal sealed class DateNotations
         }
 
         var matching = 0UL;
+        // Visit each set bit: "rest &= rest - 1" clears the lowest one.
         for (var rest = candidates; rest != 0; rest &= rest - 1)
         {
             var index = BitOperations.TrailingZeroCount(rest);
@@ -126,7 +127,7 @@ internal sealed class DateNotations
     }
 
     /// <summary>Whether this format comes from the user's settings.</summary>
-    public bool IsGiven(DateNotation spelling) => Array.IndexOf(_formats, spelling) < GivenCount;
+    public bool IsGiven(DateNotation format) => Array.IndexOf(_formats, format) < GivenCount;
 
     /// <summary>Explains why a text was not read as a date. The result follows the quoted text in a message.</summary>
     public string ExplainFailure(ReadOnlySpan<byte> text)
@@ -140,8 +141,8 @@ internal sealed class DateNotations
     }
 
     /// <summary>Reads a time as UTC.</summary>
-    /// <param name="spelling">Null for any format that fits the text unambiguously.</param>
-    public bool TryParse(DateNotation? spelling, ReadOnlySpan<byte> text, out DateTime utc)
+    /// <param name="format">Null for any format that fits the text unambiguously.</param>
+    public bool TryParse(DateNotation? format, ReadOnlySpan<byte> text, out DateTime utc)
     {
         utc = default;
         Span<char> letters = stackalloc char[MaxLength];
@@ -150,13 +151,14 @@ internal sealed class DateNotations
             return false;
         }
 
-        spelling ??= Choose(Match(All, text), null);
-        if (spelling is null || !spelling.TryParse(letters[..count], out var time))
+        format ??= Choose(Match(All, text), order: null);
+        if (format is null || !format.TryParse(letters[..count], out var time))
         {
             return false;
         }
 
-        var isUtc = time.Kind == DateTimeKind.Utc || !spelling.HasTime || time.Year is 1 or 9999;
+        // Times in the years 1 and 9999 are not converted, because the result could be out of DateTime's range.
+        var isUtc = time.Kind == DateTimeKind.Utc || !format.HasTime || time.Year is 1 or 9999;
         if (!isUtc)
         {
             // A time in the hour that daylight saving time skips gets the offset from before the change.

@@ -68,8 +68,8 @@ internal static class NumberNotation
         number.Contains((byte)' ') || number.IndexOf("\u00A0"u8) >= 0 || number.IndexOf("\u202F"u8) >= 0;
 
     /// <summary>
-    /// Rewrites the minus of typesetters (U+2212, U+2013) and the trailing minus of accounting programs as a leading
-    /// hyphen.
+    /// Rewrites a typographic minus (U+2212, U+2013), or the trailing minus that accounting programs write, as a
+    /// leading hyphen.
     /// </summary>
     public static ReadOnlySpan<byte> NormalizeMinus(ReadOnlySpan<byte> text) => text switch
     {
@@ -103,10 +103,10 @@ internal static class NumberNotation
     /// <summary>Rewrites a number with a decimal point and without thousands separators.</summary>
     /// <returns>False if the text is not a number with this decimal sign.</returns>
     public static bool TryNormalize(
-        ReadOnlySpan<byte> text, char point, Span<byte> plain, out int length, out int significant)
+        ReadOnlySpan<byte> text, char point, Span<byte> normalized, out int length, out int significantDigits)
     {
         length = 0;
-        significant = 0;
+        significantDigits = 0;
         var hasPoint = false;
         var hasExponent = false;
         byte groupSeparator = 0;
@@ -117,14 +117,14 @@ internal static class NumberNotation
             var isInIntegerPart = !hasPoint && !hasExponent;
             if (char.IsAsciiDigit((char)character))
             {
-                var isLeadingZero = significant == 0 && character == '0';
+                var isLeadingZero = significantDigits == 0 && character == '0';
                 if (!hasExponent && !isLeadingZero)
                 {
-                    significant++;
+                    significantDigits++;
                 }
 
                 groupLength++;
-                plain[length++] = character;
+                normalized[length++] = character;
             }
             else if (character == point && isInIntegerPart)
             {
@@ -136,11 +136,11 @@ internal static class NumberNotation
                 hasPoint = true;
                 groupSeparator = 0;
                 groupLength = 0;
-                plain[length++] = (byte)'.';
+                normalized[length++] = (byte)'.';
             }
             else if (character is (byte)'e' or (byte)'E')
             {
-                var followsDigit = length > 0 && char.IsAsciiDigit((char)plain[length - 1]);
+                var followsDigit = length > 0 && char.IsAsciiDigit((char)normalized[length - 1]);
                 if (hasExponent || groupSeparator != 0 || !followsDigit)
                 {
                     return false;
@@ -148,18 +148,18 @@ internal static class NumberNotation
 
                 hasExponent = true;
                 groupLength = 0;
-                plain[length++] = character;
+                normalized[length++] = character;
             }
             else if (character is (byte)'-' or (byte)'+')
             {
                 var isLeadingMinus = i == 0 && character == '-';
-                var isExponentSign = hasExponent && plain[length - 1] is (byte)'e' or (byte)'E';
+                var isExponentSign = hasExponent && normalized[length - 1] is (byte)'e' or (byte)'E';
                 if (!isLeadingMinus && !isExponentSign)
                 {
                     return false;
                 }
 
-                plain[length++] = character;
+                normalized[length++] = character;
             }
             else
             {

@@ -6,10 +6,10 @@ internal enum FieldTypes
 {
     All,
 
-    /// <summary>Numbers and booleans; dates are texts such as 2025-12-31.</summary>
+    /// <summary>Numbers and booleans are typed; dates are strings such as 2025-12-31.</summary>
     Plain,
 
-    /// <summary>Texts only.</summary>
+    /// <summary>All fields are strings.</summary>
     None,
 }
 

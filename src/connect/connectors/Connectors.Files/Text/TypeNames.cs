@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Files;
 
-/// <summary>What messages call the type of a field.</summary>
+/// <summary>The names of field types for use in messages.</summary>
 internal static class TypeNames
 {
     public static string Of(Schema schema) => schema.Name switch

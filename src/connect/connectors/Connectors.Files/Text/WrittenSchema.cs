@@ -78,6 +78,7 @@ internal static class WrittenSchema
         };
         if (name == LogicalTypes.Decimal)
         {
+            // Called only to validate the scale parameter.
             _ = LogicalTypes.ScaleOf(schema);
         }
 

@@ -35,8 +35,8 @@ internal static class Addresses
     }
 
     /// <summary>
-    /// Whether two addresses belong to one service and so may get the same secrets. An upgrade from HTTP to HTTPS on
-    /// the default ports counts.
+    /// Whether two addresses belong to the same service, and so may receive the same secrets. An upgrade from HTTP to
+    /// HTTPS on the default ports counts as the same service.
     /// </summary>
     public static bool AreSameService(Uri known, Uri other)
     {
@@ -55,7 +55,7 @@ internal static class Addresses
     }
 
     /// <summary>
-    /// Refuses a path segment of one or two dots. It would lead to another path, and no encoding prevents that.
+    /// Rejects the path segments "." and "..". They would resolve to a different path, even if they were escaped.
     /// </summary>
     /// <exception cref="DataException">The address has such a segment.</exception>
     public static void RejectDotSegments(string address)

@@ -42,7 +42,7 @@ internal sealed class Authorization : IDisposable
         }
     }
 
-    public static Authorization None { get; } = new(null, null, null);
+    public static Authorization None { get; } = new(header: null, source: null, options: null);
 
     public bool CanRenew => _source is not null;
 
@@ -51,9 +51,10 @@ internal sealed class Authorization : IDisposable
     public static string BasicHeader(string user, string password) =>
         $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))}";
 
-    public static Authorization Fixed(string header) => new(header.Trim(), null, null);
+    public static Authorization Fixed(string header) => new(header.Trim(), source: null, options: null);
 
-    public static Authorization Renewed(TokenSource source, HttpCallerOptions options) => new(null, source, options);
+    public static Authorization Renewed(TokenSource source, HttpCallerOptions options) =>
+        new(header: null, source, options);
 
     /// <exception cref="ConnectException">The service does not issue a token.</exception>
     public async ValueTask<string?> GetHeaderAsync(CancellationToken cancellation)
@@ -77,7 +78,8 @@ internal sealed class Authorization : IDisposable
     public void Dispose() => _caller?.Dispose();
 
     /// <summary>
-    /// Fetches a token. Until the service has issued one, a failed request is followed by one with the other header.
+    /// Fetches a token. If the request fails, the next attempt uses <see cref="TokenSource.OtherHeader"/>. Once a
+    /// request has succeeded, only the header that worked is used.
     /// </summary>
     private async Task RenewTokenAsync(TokenSource source, CancellationToken cancellation)
     {
@@ -144,7 +146,7 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
     /// <summary>The header to try if <see cref="Header"/> fails; null for none.</summary>
     public string? OtherHeader { get; init; }
 
-    /// <summary>The client credentials of OAuth 2.0, with the names that a service wants for them.</summary>
+    /// <summary>Creates an OAuth 2.0 client credentials request. The form's field names can be overridden.</summary>
     /// <param name="isInHeader">
     /// Whether id and secret are sent in the header <c>Authorization</c>, and not in the form.
     /// </param>
@@ -171,8 +173,8 @@ internal sealed record TokenSource(Uri Address, string Body, string MediaType, s
             form.AddRange([(idName, id), (secretName, secret)]);
         }
 
-        // RFC 6749, 2.3.1 has id and secret form-encoded in the header too. Some services do not decode them, and need
-        // them as they are.
+        // RFC 6749, 2.3.1 requires the ID and the secret to be form-encoded in the header too. Some services do not
+        // decode them, so the unencoded header is kept as a fallback.
         var encoded = Authorization.BasicHeader(Uri.EscapeDataString(id), Uri.EscapeDataString(secret));
         var unencoded = Authorization.BasicHeader(id, secret);
         var header = isInHeader ? encoded : null;

@@ -3,14 +3,14 @@ using Milena.TextFiles;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Bodies in other character sets than UTF-8.</summary>
+/// <summary>Decodes HTTP bodies according to their character set.</summary>
 internal static class Charsets
 {
     private static readonly UTF8Encoding StrictUtf8 =
         new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <param name="charset">As in <c>Content-Type</c>; null for UTF-8.</param>
-    /// <returns>Without a byte order mark.</returns>
+    /// <returns>The body in UTF-8, without a byte order mark.</returns>
     /// <exception cref="ConnectException">The character set is unknown.</exception>
     public static ReadOnlyMemory<byte> ToUtf8(byte[] body, string? charset)
     {

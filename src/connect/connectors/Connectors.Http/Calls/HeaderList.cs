@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Http;
 
-/// <summary>Headers in a setting: <c>Name: Value, Name2: Value2</c>.</summary>
+/// <summary>Parses a setting that lists HTTP headers: <c>Name: Value, Name2: Value2</c>.</summary>
 internal static class HeaderList
 {
     /// <summary>
@@ -35,7 +35,7 @@ internal static class HeaderList
         return headers;
     }
 
-    /// <summary>A value without line breaks and other control characters: they would begin another header.</summary>
+    /// <summary>Replaces control characters with spaces, because a line break would start another header.</summary>
     public static string ReplaceControlCharacters(string value) =>
         new([.. value.Select(character => char.IsControl(character) ? ' ' : character)]);
 
