@@ -5,8 +5,8 @@ namespace Milena.Connectors.Changes;
 /// <summary>
 /// Handles changes that are missing from the log. Depending on the snapshot mode, the task fails or takes a new snapshot.
 /// </summary>
-/// <param name="resetPosition">Makes the source forget its position, so that its next read begins with a snapshot.</param>
-internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext context, Action resetPosition)
+/// <param name="forget">Makes the source forget its position, so that its next read begins with a snapshot.</param>
+internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext context, Action forget)
 {
     /// <summary>Says in the status that a snapshot takes the place of missed changes.</summary>
     public void Report(string reason) => context.ReportStatus(
@@ -43,7 +43,7 @@ internal sealed class MissedChanges(ChangeSettings settings, ISourceTaskContext 
                     e);
             }
 
-            resetPosition();
+            forget();
             Report(reason);
             throw new RetriableException($"Changes are missed: {reason}. All rows are read again.", e);
         }

@@ -11,13 +11,13 @@ namespace Milena.Connectors.ClickHouse;
 /// The server would truncate numbers that are too large, and treat a missing value as zero. Such values are refused
 /// here.
 /// </remarks>
-/// <param name="readsTuplesAsObjects">
+/// <param name="namesElements">
 /// Whether the server reads tuples whose elements have names as objects: newer ones do.
 /// </param>
 /// <param name="reportClamped">See <see cref="TimeWriter"/>.</param>
-internal sealed class ValueWriter(bool readsTuplesAsObjects, Action<string, string>? reportClamped = null)
+internal sealed class ValueWriter(bool namesElements, Action<string, string>? reportClamped = null)
 {
-    private readonly TimeWriter _times = new(isNewServer: readsTuplesAsObjects, reportClamped);
+    private readonly TimeWriter _times = new(isNewServer: namesElements, reportClamped);
 
     /// <summary>For values whose column does not give their parts a type.</summary>
     private static readonly PlainJson Untyped = new()
@@ -169,7 +169,7 @@ internal sealed class ValueWriter(bool readsTuplesAsObjects, Action<string, stri
 
     private void WriteTuple(Utf8JsonWriter json, string column, ColumnType type, Schema? schema, object value)
     {
-        var isObject = readsTuplesAsObjects && type.Parts[0].Name is not null;
+        var isObject = namesElements && type.Parts[0].Name is not null;
         var list = value as IReadOnlyList<object?>;
         var fields = FieldsOf(value)?.ToDictionary();
         var fitsTuple = list is null ? fields is not null : list.Count == type.Parts.Count;
