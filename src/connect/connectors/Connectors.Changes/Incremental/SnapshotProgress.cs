@@ -183,9 +183,14 @@ internal sealed class SnapshotProgress
             return false;
         }
 
+        if (table.KeyOrder is null)
+        {
+            return true;
+        }
+
         var hasSameStorage = readVersion[..PartLength] == version[..PartLength];
         var hasSameColumns = readVersion[PartLength..] == version[PartLength..];
-        return table.KeyOrder is null || hasSameStorage || hasSameColumns;
+        return hasSameStorage || hasSameColumns;
     }
 
     private string JoinTables() =>
