@@ -8,7 +8,7 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>The broker that a user names, by one or more addresses.</summary>
+/// <summary>Connects to the configured MQTT broker, which may have several addresses.</summary>
 internal sealed class Broker
 {
     private const int PlainPort = 1883;
@@ -16,7 +16,7 @@ internal sealed class Broker
 
     private readonly List<(string Name, MqttClientOptions Options)> _servers = [];
 
-    /// <param name="clientId">Used if the settings have none.</param>
+    /// <param name="clientId">The client id to use if the settings do not specify one.</param>
     /// <param name="task">The task's index. Each task has its own session, and so needs its own client id.</param>
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public Broker(ConfigValues config, string clientId, int task = 0)
@@ -44,8 +44,8 @@ internal sealed class Broker
     public string Name => string.Join(", ", _servers.Select(server => server.Name));
 
     /// <summary>Connects to the first address that responds.</summary>
-    /// <exception cref="RetriableException">None does.</exception>
-    /// <exception cref="ConnectException">The broker refuses.</exception>
+    /// <exception cref="RetriableException">No address is reachable.</exception>
+    /// <exception cref="ConnectException">The broker permanently refuses the connection.</exception>
     public async Task<MqttClientConnectResult> ConnectAsync(IMqttClient client, CancellationToken cancellation)
     {
         var reasons = new List<string>();
@@ -110,7 +110,7 @@ internal sealed class Broker
 
     private MqttClientOptions CreateClientOptions(ConfigValues config, Uri address)
     {
-        var (isSecure, isWeb) = address.Scheme switch
+        var (isSecure, isWebSocket) = address.Scheme switch
         {
             "tcp" or "mqtt" => (false, false),
             "ssl" or "tls" or "mqtts" => (true, false),
@@ -124,7 +124,7 @@ internal sealed class Broker
         var isClean = config.IsSet(MqttConfig.CleanSession);
         var version = config.GetString(MqttConfig.Version) == "5" ? MqttProtocolVersion.V500 : MqttProtocolVersion.V311;
         IMqttClientChannelOptions channel =
-            isWeb ? CreateWebSocketOptions(address, tls) : CreateTcpOptions(address, isSecure, tls);
+            isWebSocket ? CreateWebSocketOptions(address, tls) : CreateTcpOptions(address, isSecure, tls);
 
         // In MQTT 5, a session ends with its connection unless an expiry interval is set.
         var sessionExpiry = !isClean && version == MqttProtocolVersion.V500 ? uint.MaxValue : 0;

@@ -8,7 +8,7 @@ internal sealed partial record Kcql(string Target, string Source)
     private const string Shape = "INSERT INTO target SELECT * FROM source";
 
     /// <param name="text">Statements with semicolons between them.</param>
-    /// <exception cref="ConfigException">One has another form.</exception>
+    /// <exception cref="ConfigException">A statement has unsupported syntax.</exception>
     public static IReadOnlyList<Kcql> Parse(string text)
     {
         var statements = new List<Kcql>();
@@ -41,6 +41,7 @@ internal sealed partial record Kcql(string Target, string Source)
 
     private static string Unquote(string name) => name[0] is '`' or '\'' or '"' ? name[1..^1] : name;
 
+    /// <summary>Matches one statement. The names may be quoted; the group "rest" captures any unsupported clauses.</summary>
     [GeneratedRegex(
         """^INSERT\s+INTO\s+(?<target>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s+SELECT\s+\*\s+FROM\s+(?<source>`[^`]+`|'[^']+'|"[^"]+"|\S+)\s*(?<rest>.*)$""",
         RegexOptions.IgnoreCase | RegexOptions.Singleline | RegexOptions.CultureInvariant)]

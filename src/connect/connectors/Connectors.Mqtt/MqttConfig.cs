@@ -3,8 +3,8 @@ using Milena.Connect.Common;
 namespace Milena.Connectors.Mqtt;
 
 /// <summary>
-/// The settings that source and sink share, by the names of Confluent's connector. Those of Lenses' Stream Reactor are
-/// read too.
+/// The settings that the source and the sink share. They use the names of Confluent's connector; the names of Lenses'
+/// Stream Reactor connector are accepted as aliases.
 /// </summary>
 internal static class MqttConfig
 {
@@ -165,7 +165,7 @@ internal static class MqttConfig
             FindProblem = FindQosProblem
         };
 
-    /// <summary>A setting by any of its names; null where it is empty.</summary>
+    /// <summary>Reads a setting, preferring its Stream Reactor alias. Returns null if the value is missing or empty.</summary>
     public static string? FindAny(this ConfigValues config, string name)
     {
         if (StreamReactorNames.TryGetValue(name, out var alias) && config.Find(alias) is { Length: > 0 } aliasValue)
@@ -201,7 +201,7 @@ internal static class MqttConfig
     public static TimeSpan GetConnectTimeout(ConfigValues config) =>
         GetDuration(config, ConnectTimeoutMs, ConnectTimeout);
 
-    /// <summary>The protocol counts whole seconds.</summary>
+    /// <summary>Returns the keep-alive interval, rounded up to whole seconds as MQTT requires.</summary>
     public static TimeSpan GetKeepAlive(ConfigValues config)
     {
         var seconds = Math.Ceiling(GetDuration(config, KeepAliveMs, KeepAlive).TotalSeconds);

@@ -6,7 +6,7 @@ using MQTTnet;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>The certificates in the files that a user names.</summary>
+/// <summary>Builds TLS options from the configured trust store and key store files.</summary>
 internal static class TlsFiles
 {
     private const string PemBegin = "-----BEGIN ";

@@ -1,7 +1,7 @@
 namespace Milena.Connectors.MySql;
 
-/// <summary>Brings each change of a server's rows into topics, in the order of its binary log.</summary>
-/// <param name="name">The connector's name in records. The kind of server is found out by asking it.</param>
+/// <summary>Captures a server's row changes and writes them to topics, in binary log order.</summary>
+/// <param name="name">The connector name written to records. It does not select MySQL or MariaDB: the server type is detected after connecting.</param>
 public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig.Definition())
 {
     public override IEnumerable<string> OtherKeys =>
@@ -34,10 +34,10 @@ public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig
     }
 }
 
-/// <summary>The changes of a MySQL server.</summary>
+/// <summary>Captures row changes from a MySQL server.</summary>
 [Plugin("io.debezium.connector.mysql.MySqlConnector")]
 public sealed class MySqlConnector() : BinlogConnector("mysql");
 
-/// <summary>The changes of a MariaDB server.</summary>
+/// <summary>Captures row changes from a MariaDB server.</summary>
 [Plugin("io.debezium.connector.mariadb.MariaDbConnector")]
 public sealed class MariaDbConnector() : BinlogConnector("mariadb");

@@ -32,9 +32,9 @@ internal sealed record HttpCall(HttpMethod Method, Uri Address)
 }
 
 /// <summary>A response with its whole body, decompressed.</summary>
-/// <param name="Service">Scheme, host and port: the rest of an address may hold secrets.</param>
-/// <param name="RetryAfter">The pause that the service asks for; zero for none.</param>
-/// <param name="NextLink">From the header <c>Link</c>; null for none.</param>
+/// <param name="Service">Only the scheme, host and port, because the rest of a URL may contain secrets.</param>
+/// <param name="RetryAfter">The retry delay that the service requested, or zero if it requested none.</param>
+/// <param name="NextLink">The URL of the next page from the <c>Link</c> header, or null if there is none.</param>
 internal sealed record HttpResponse(
     int Status,
     string Reason,
@@ -84,7 +84,7 @@ internal sealed record HttpResponse(
         return line.Length > MaxExcerptLength ? $"{line[..MaxExcerptLength]}…" : line;
     }
 
-    /// <exception cref="ConnectException">The body is no JSON.</exception>
+    /// <exception cref="ConnectException">The body is not valid JSON.</exception>
     public JsonDocument ReadJson()
     {
         try

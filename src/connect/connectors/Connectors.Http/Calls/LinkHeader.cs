@@ -5,7 +5,7 @@ namespace Milena.Connectors.Http;
 /// <summary>The header <c>Link</c> of RFC 8288: <c>&lt;https://host/items?page=2&gt;; rel="next"</c>.</summary>
 internal static partial class LinkHeader
 {
-    /// <returns>Null for none.</returns>
+    /// <returns>The URL of the next page, or null if the response has no such link.</returns>
     public static Uri? FindNext(HttpResponseMessage response, Uri address)
     {
         if (!response.Headers.TryGetValues("Link", out var values))
@@ -26,9 +26,10 @@ internal static partial class LinkHeader
         return null;
     }
 
+    /// <summary>Matches one link: its target in angle brackets, and its quoted or unquoted rel parameter.</summary>
     [GeneratedRegex(
         """<(?<target>[^<>]*)>[^<]*?;\s*rel\s*=\s*(?<rel>"[^"]*"|[^\s;,"]+)""",
         RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture,
-        1000)]
+        matchTimeoutMilliseconds: 1000)]
     private static partial Regex Links();
 }

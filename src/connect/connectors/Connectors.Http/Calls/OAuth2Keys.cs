@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Http;
 
-/// <summary>The settings for OAuth 2.0 client credentials, by the names of Aiven's connector.</summary>
+/// <summary>The settings for OAuth 2.0 client credentials. The names match those of Aiven's connector.</summary>
 internal static class OAuth2Keys
 {
     public const string Url = "oauth2.access.token.url";

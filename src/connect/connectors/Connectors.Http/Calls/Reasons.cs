@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Http;
 
-/// <summary>Why a service cannot be reached, for a status.</summary>
+/// <summary>Describes why a service is unreachable. The text is shown in the connector's status.</summary>
 internal static class Reasons
 {
     public static string Describe(HttpRequestException error, string host) => error.HttpRequestError switch

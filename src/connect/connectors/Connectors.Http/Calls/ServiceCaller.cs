@@ -3,10 +3,10 @@ using Milena.Platform;
 
 namespace Milena.Connectors.Http;
 
-/// <param name="MaxResponseBytes">After decompression.</param>
-/// <param name="Proxy">Null for none: that of the environment is not used, as in Java.</param>
-/// <param name="FollowsRedirects">Whether a response that names another address is followed.</param>
-/// <param name="TrustsAll">Whether the certificates of services are not checked.</param>
+/// <param name="MaxResponseBytes">The maximum size of a response body after decompression.</param>
+/// <param name="Proxy">Null to connect directly. As in Java, the system proxy is ignored.</param>
+/// <param name="FollowsRedirects">Whether HTTP redirects are followed.</param>
+/// <param name="TrustsAll">Whether server certificate validation is disabled.</param>
 internal sealed record HttpCallerOptions(
     TimeSpan ConnectTimeout,
     TimeSpan ResponseTimeout,
@@ -31,7 +31,7 @@ internal sealed record HttpCallerOptions(
     public bool TruncatesResponses { get; init; }
 }
 
-/// <summary>Sends requests to one service, and says in plain words what goes wrong.</summary>
+/// <summary>Sends requests to one service, and converts failures to exceptions with readable messages.</summary>
 internal sealed class ServiceCaller : IDisposable
 {
     private const int MaxRedirects = 5;
@@ -59,7 +59,7 @@ internal sealed class ServiceCaller : IDisposable
             handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
     }
 
-    /// <summary>Scheme, host and port.</summary>
+    /// <summary>Returns the scheme, host and port of a URL.</summary>
     public static string ServiceOf(Uri address) =>
         address.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
@@ -215,7 +215,7 @@ internal sealed class ServiceCaller : IDisposable
             }
 
             body.Write(buffer, 0, count);
-            // Restart the timeout: it limits silence, not the length of a response.
+            // Restart the timeout: it limits the idle time between reads, not the total download time.
             deadline.CancelAfter(_options.ResponseTimeout);
         }
 

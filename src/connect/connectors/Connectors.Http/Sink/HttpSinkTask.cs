@@ -127,7 +127,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
         };
     }
 
-    /// <summary>Whether the status is about a part of the request that is made of the records' data.</summary>
+    /// <summary>Whether the status code rejects a part of the request that was built from record data.</summary>
     private bool IsCausedByRecords(int status) => (HttpStatusCode)status switch
     {
         HttpStatusCode.BadRequest or HttpStatusCode.Conflict => true,

@@ -17,7 +17,7 @@ internal sealed record Outgoing(
         && Headers.SequenceEqual(other.Headers);
 }
 
-/// <summary>Makes the requests of the sink.</summary>
+/// <summary>Builds the sink's HTTP requests from records.</summary>
 internal sealed class SinkRequests(SinkSettings settings)
 {
     /// <summary>
@@ -27,7 +27,7 @@ internal sealed class SinkRequests(SinkSettings settings)
 
     public bool HasDataInHeaders { get; } = settings.Headers.Any(header => UsesRecordData(header.Value));
 
-    /// <returns>Null for a record that is left out.</returns>
+    /// <returns>Null if the record is a tombstone and tombstones are ignored.</returns>
     /// <exception cref="DataException">The record cannot be sent.</exception>
     public Outgoing? CreateOutgoing(SinkRecord record)
     {

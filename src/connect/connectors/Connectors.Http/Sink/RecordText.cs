@@ -19,13 +19,13 @@ internal static class RecordText
         _ => Numeric.ToText(null, value),
     };
 
-    /// <param name="isNumeric">Whether decimals are numbers, and not their bytes in Base64.</param>
-    /// <exception cref="DataException">JSON has no such value.</exception>
+    /// <param name="isNumeric">True to write decimals as JSON numbers, false to write them as Base64 bytes.</param>
+    /// <exception cref="DataException">The value cannot be represented in JSON.</exception>
     public static ReadOnlyMemory<byte> ToJson(object? value, bool isNumeric) =>
         (isNumeric ? Numeric : Base64).ToUtf8(null, value);
 
     /// <summary>Finds a field by its path: <c>address.city</c>.</summary>
-    /// <returns>Null where there is none.</returns>
+    /// <returns>The field's value, or null if the field does not exist.</returns>
     public static object? FindField(object? value, string path)
     {
         foreach (var name in path.Split('.'))

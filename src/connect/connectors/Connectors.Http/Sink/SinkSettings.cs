@@ -13,7 +13,8 @@ internal enum NullBehavior
 /// <summary>The settings of a sink's task.</summary>
 /// <param name="Retries">Null for no limit.</param>
 /// <param name="MediaType">Null to derive it from the records.</param>
-/// <param name="IdempotencyHeader">Empty for none.</param>
+/// <param name="IdempotencyHeader">The name of the idempotency key header, or empty to omit the header.</param>
+/// <param name="QuotesTexts">Whether strings and bytes are sent as quoted JSON strings instead of unchanged.</param>
 internal sealed record SinkSettings(
     Template Url,
     HttpMethod Method,
@@ -75,7 +76,7 @@ internal sealed record SinkSettings(
     {
         var timeout = ReadRequestTimeout(config);
         var proxy = CreateProxy(config);
-        // Responses are only looked at for their status, and for the reason of an error.
+        // The sink needs only a response's status code and error text, so long responses can be truncated.
         var options = new HttpCallerOptions(
             config.GetMs(SinkKeys.ConnectTimeout),
             timeout,

@@ -55,7 +55,7 @@ internal sealed class Expression
         return expression;
     }
 
-    /// <returns>Null where there is no such property yet.</returns>
+    /// <returns>The result. If the offset lacks the property, the expression's default value, or else null.</returns>
     public string? Evaluate(IReadOnlyDictionary<string, string?> offset)
     {
         if (offset.GetValueOrDefault(Name) is not { } value)

@@ -39,7 +39,7 @@ public sealed class HttpSourceConnector : SourceConnector
         return Task.CompletedTask;
     }
 
-    /// <summary>One task: the requests follow each other.</summary>
+    /// <summary>Returns a single task configuration, because the requests must be sent sequentially.</summary>
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>
         new([_settings]);

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// Asks a service for records, with a pause between two requests. Each call makes one request at most.
+/// Polls a service for records, pausing between requests. Each poll sends at most one request.
 /// </summary>
 internal sealed class HttpSourceTask : SourceTask
 {
@@ -82,10 +82,10 @@ internal sealed class HttpSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var wait = _nextRequestAtMs - Environment.TickCount64;
-        if (wait > 0)
+        var waitMs = _nextRequestAtMs - Environment.TickCount64;
+        if (waitMs > 0)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(wait, MaxWaitMs)), cancellation);
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(waitMs, MaxWaitMs)), cancellation);
             return [];
         }
 

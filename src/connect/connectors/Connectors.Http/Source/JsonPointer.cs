@@ -18,10 +18,10 @@ internal sealed class JsonPointer
 
     private readonly string[] _segments;
 
-    private JsonPointer(string text, string[] steps)
+    private JsonPointer(string text, string[] segments)
     {
         Text = text;
-        _segments = steps;
+        _segments = segments;
     }
 
     public static JsonPointer Root { get; } = new("/", []);
@@ -41,17 +41,17 @@ internal sealed class JsonPointer
         };
     }
 
-    /// <returns>Null where there is nothing.</returns>
+    /// <returns>The element at this pointer, or null if it does not exist.</returns>
     public JsonElement? Find(JsonElement json)
     {
-        foreach (var step in _segments)
+        foreach (var segment in _segments)
         {
-            if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(step, out var member))
+            if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(segment, out var member))
             {
                 json = member;
             }
             else if (json.ValueKind == JsonValueKind.Array
-                && int.TryParse(step, NumberStyles.None, CultureInfo.InvariantCulture, out var index)
+                && int.TryParse(segment, NumberStyles.None, CultureInfo.InvariantCulture, out var index)
                 && index < json.GetArrayLength())
             {
                 json = json[index];

@@ -16,7 +16,7 @@ internal static class Moments
     private const decimal Year10000EpochMs = 253_402_300_800_000;
     private const int MaxOptionalParts = 4;
 
-    /// <summary>In ISO 8601, with as many groups of three decimals as Java writes.</summary>
+    /// <summary>Formats a time in ISO 8601. As in Java, whole seconds have no fraction and whole milliseconds have three digits.</summary>
     public static string Write(DateTimeOffset time)
     {
         var fraction = time.Ticks % TimeSpan.TicksPerSecond;
@@ -32,7 +32,7 @@ internal static class Moments
     /// <summary>
     /// Reads a number of seconds or milliseconds, or a string such as <c>2026-01-31T12:00:00.5+0100</c>.
     /// </summary>
-    /// <param name="zone">The zone of times that name none.</param>
+    /// <param name="zone">The time zone to assume if the text does not specify one.</param>
     public static bool TryRead(string text, TimeZoneInfo zone, out DateTimeOffset time)
     {
         time = default;

@@ -19,12 +19,12 @@ internal sealed class Pages(ConfigValues config)
     private int _pageCount;
     private long[] _previousPageHashes = [];
 
-    /// <summary>The link of the page to ask for; null for the usual address.</summary>
+    /// <summary>The URL of the next page to request, or null to use the configured URL.</summary>
     public Uri? Link { get; private set; }
 
     private bool UsesCounters => _offsetParam is not null || _numberParam is not null;
 
-    /// <summary>The parameters of the page to ask for.</summary>
+    /// <summary>The query parameters that select the next page.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Params
     {
         get
@@ -37,7 +37,7 @@ internal sealed class Pages(ConfigValues config)
         }
     }
 
-    /// <summary>Begins with the first page.</summary>
+    /// <summary>Resets paging so that the next request fetches the first page.</summary>
     public void Restart()
     {
         Link = null;
@@ -48,7 +48,7 @@ internal sealed class Pages(ConfigValues config)
     }
 
     /// <summary>Finds the page after this one, and makes it the next to request.</summary>
-    /// <returns>False where there is none.</returns>
+    /// <returns>False if this was the last page.</returns>
     /// <exception cref="ConnectException">The next page is the same page, or is on another host.</exception>
     public bool MoveNext(HttpResponse response, JsonElement json, IReadOnlyList<Item> items)
     {

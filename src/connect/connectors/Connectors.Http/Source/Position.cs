@@ -3,8 +3,8 @@ using System.Collections;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// How far a source has read: the last properties, and which records with the last timestamp it has seen. Several
-/// records may share a timestamp and still appear at different times.
+/// How far a source has read: the offset properties of the last record, and the hashes of the records seen with the
+/// last timestamp. The hashes are needed because records with the same timestamp may arrive in different responses.
 /// </summary>
 internal sealed class Position
 {
@@ -83,7 +83,7 @@ internal sealed class Position
         return isLastRecord ? 1 : 0;
     }
 
-    /// <summary>Whether the item has the time of this position, or without times the same properties.</summary>
+    /// <summary>Whether the item has this position's timestamp or, if there are no timestamps, the same properties.</summary>
     public bool IsAt(Item item)
     {
         if (item.Time is { } time)

@@ -9,7 +9,7 @@ internal enum SeenFilter
     /// <summary>Records after the last timestamp.</summary>
     Time,
 
-    /// <summary>All.</summary>
+    /// <summary>No filtering: every record counts as new.</summary>
     None,
 }
 
@@ -21,7 +21,7 @@ internal enum ListOrder
     Descending,
 }
 
-/// <summary>A record that is new, and the offset that is stored when it has arrived.</summary>
+/// <summary>A new record, and the offset to store once the record has been written to the topic.</summary>
 internal readonly record struct NewItem(Item Item, IReadOnlyDictionary<string, object?> Offset);
 
 /// <summary>Finds the new records in responses, and the offset of each. No I/O.</summary>
@@ -35,6 +35,10 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     private Position _position = start;
     private Position _newest = start;
     private HashSet<long> _previousPageHashes = [];
+
+    /// <summary>
+    /// The latest new record of a paged list. It is held back so that the list's last record can carry the new offset.
+    /// </summary>
     private Item? _pendingItem;
 
     public IReadOnlyDictionary<string, string?> Properties => _position.Properties;
@@ -86,7 +90,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     private List<NewItem> TakePage(IReadOnlyList<Item> items, bool hasMore)
     {
         IsWithinList = true;
-        var page = new HashSet<long>(items.Select(item => item.Hash));
+        var pageHashes = new HashSet<long>(items.Select(item => item.Hash));
         var listStartOffset = _position.ToOffset();
         var result = new List<NewItem>(items.Count + 1);
         // Skip records of the previous page: records that are added meanwhile push others onto the next page.
@@ -112,7 +116,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
             _pendingItem = _pendingItem with { Value = _pendingItem.Value.Clone() };
         }
 
-        _previousPageHashes = page;
+        _previousPageHashes = pageHashes;
         if (!hasMore)
         {
             _position = _newest;

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Makes records for the topic, in one of three shapes.</summary>
+/// <summary>Converts response items to source records, in the format of the configured mapper class.</summary>
 /// <param name="shape">The name of the mapper class: one of castorm's connector, or Milena's own.</param>
 internal sealed class RecordMapper(string topic, string shape)
 {
@@ -66,7 +66,7 @@ internal sealed class RecordMapper(string topic, string shape)
     }
 }
 
-/// <summary>JSON as data without a schema.</summary>
+/// <summary>Converts JSON to schemaless Connect values.</summary>
 internal static class JsonData
 {
     public static object? Read(JsonElement json) => json.ValueKind switch

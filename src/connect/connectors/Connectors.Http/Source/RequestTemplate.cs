@@ -57,10 +57,10 @@ internal sealed class RequestTemplate
     public bool UsesOffset =>
         _url.UsesOffset || _body.UsesOffset || _params.Concat(_headers).Any(param => param.Value.UsesOffset);
 
-    /// <param name="offset">Parameters and headers that need a value which is not there yet are left out.</param>
-    /// <param name="page">A link that takes the place of address and parameters; null for none.</param>
-    /// <param name="pageParams">Further parameters.</param>
-    /// <exception cref="ConnectException">The address or the body needs a value that is not there yet.</exception>
+    /// <param name="offset">The values to fill in. Parameters and headers that need a missing value are omitted.</param>
+    /// <param name="page">The URL of the next page, which replaces the configured URL and parameters; or null.</param>
+    /// <param name="pageParams">The query parameters that select the page.</param>
+    /// <exception cref="ConnectException">The URL or the body needs a value that the offset does not have yet.</exception>
     public HttpCall CreateCall(
         IReadOnlyDictionary<string, string?> offset, Uri? page, IReadOnlyList<KeyValuePair<string, string>> pageParams)
     {

@@ -53,7 +53,7 @@ internal sealed class ResponseReader
 
     public bool HasProperties => _properties.Count > 0;
 
-    /// <exception cref="ConnectException">The response is not as the settings say.</exception>
+    /// <exception cref="ConnectException">The response does not have the configured structure.</exception>
     public IReadOnlyList<Item> Read(JsonElement response)
     {
         var list = _list.Get(response, "the response");

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>The connection of the source, as its settings say.</summary>
+/// <summary>Creates the source's HTTP client from its settings.</summary>
 internal static class SourceConnection
 {
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>

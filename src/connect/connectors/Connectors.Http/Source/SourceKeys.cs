@@ -4,7 +4,7 @@ using Milena.Platform;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// The settings of the source, by the names of castorm's connector. Those about pages, tokens and limits are ours.
+/// The source's settings. The names match castorm's Java HTTP connector; the paging, token and limit settings are specific to Milena.
 /// </summary>
 internal static class SourceKeys
 {

@@ -15,7 +15,7 @@ internal sealed class Template
 
     public string Text { get; }
 
-    /// <summary>The names of the properties that it uses.</summary>
+    /// <summary>The names of the properties that the placeholders refer to.</summary>
     public IEnumerable<string> Names => _parts.Select(part => part.Expression?.Name).OfType<string>();
 
     public bool UsesOffset => _parts.Any(part => part.Expression is not null);
@@ -39,7 +39,7 @@ internal sealed class Template
             isInQuotes = IsInQuotesAfter(literal, isInQuotes);
             if (literal.Length > 0)
             {
-                template._parts.Add(new Part(literal, null, false));
+                template._parts.Add(new Part(literal, Expression: null, IsInQuotes: false));
             }
 
             if (begin < 0)
@@ -75,13 +75,13 @@ internal sealed class Template
         yield return text[start..];
     }
 
-    /// <param name="escape">For the values that are filled in.</param>
-    /// <returns>Null where the offset lacks a property.</returns>
+    /// <param name="escape">Escapes each value before it is inserted.</param>
+    /// <returns>The filled-in text, or null if the offset lacks a required property.</returns>
     public string? Fill(IReadOnlyDictionary<string, string?> offset, Func<string, string> escape) =>
         Fill(offset, (value, _) => escape(value));
 
     /// <summary>
-    /// For JSON: within quotes, a value is escaped; elsewhere it is a number, a boolean, null, or gets quotes.
+    /// Fills in a JSON template. Inside quotes, a value is escaped. Outside quotes, numbers, booleans and null are inserted unchanged, and any other value becomes a JSON string.
     /// </summary>
     /// <inheritdoc cref="Fill(IReadOnlyDictionary{string, string?}, Func{string, string})"/>
     public string? FillJson(IReadOnlyDictionary<string, string?> offset) => Fill(offset, EscapeJson);

@@ -12,8 +12,8 @@ internal static class Signatures
     private const long MaxUnixSeconds = 253_402_300_799;
 
     /// <summary>
-    /// The maximum age of a Stripe signature. It includes the time, so that an intercepted request cannot be replayed
-    /// later.
+    /// The maximum age of a Stripe signature. The signature covers a timestamp, so that an intercepted request cannot
+    /// be replayed later.
     /// </summary>
     private static readonly TimeSpan MaxStripeSignatureAge = TimeSpan.FromMinutes(5);
 

@@ -5,31 +5,31 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>The value of a record, by the type of a request's body.</summary>
+/// <summary>A record's schema, value and key, parsed from a request body according to its content type.</summary>
 /// <param name="Schema">Null for JSON and forms.</param>
 internal sealed record WebhookBody(Schema? Schema, object? Value, string? Key)
 {
-    /// <exception cref="DataException">The body is not what its type says.</exception>
+    /// <exception cref="DataException">The body is not valid for its content type.</exception>
     public static WebhookBody Read(string? contentType, byte[] body, JsonPointer? keyPointer)
     {
         var type = MediaTypeHeaderValue.TryParse(contentType, out var parsed) ? parsed : null;
-        var name = type?.MediaType?.ToLowerInvariant() ?? "";
+        var mediaType = type?.MediaType?.ToLowerInvariant() ?? "";
         try
         {
-            if (name == "application/json" || name.EndsWith("+json", StringComparison.Ordinal))
+            if (mediaType == "application/json" || mediaType.EndsWith("+json", StringComparison.Ordinal))
             {
                 using var json = JsonDocument.Parse(Charsets.ToUtf8(body, type?.CharSet));
                 var key = keyPointer?.Find(json.RootElement) is { } found ? JsonPointer.ToText(found) : null;
                 return new WebhookBody(null, JsonData.Read(json.RootElement), key);
             }
 
-            if (name == "application/x-www-form-urlencoded")
+            if (mediaType == "application/x-www-form-urlencoded")
             {
                 return new WebhookBody(Schema: null, ParseForm(Charsets.ToText(body, type?.CharSet)), Key: null);
             }
 
-            var isXml = name == "application/xml" || name.EndsWith("+xml", StringComparison.Ordinal);
-            if (isXml || name.StartsWith("text/", StringComparison.Ordinal))
+            var isXml = mediaType == "application/xml" || mediaType.EndsWith("+xml", StringComparison.Ordinal);
+            if (isXml || mediaType.StartsWith("text/", StringComparison.Ordinal))
             {
                 return new WebhookBody(Schema.String, Charsets.ToText(body, type?.CharSet), Key: null);
             }
@@ -39,7 +39,7 @@ internal sealed record WebhookBody(Schema? Schema, object? Value, string? Key)
         catch (Exception e)
             when (e is JsonException or DecoderFallbackException or InvalidOperationException or InvalidDataException)
         {
-            throw new DataException($"The body is no {name}: {e.Message}", e);
+            throw new DataException($"The body is no {mediaType}: {e.Message}", e);
         }
         catch (ConnectException e) when (e is not DataException)
         {

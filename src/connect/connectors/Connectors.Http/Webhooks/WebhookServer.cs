@@ -11,8 +11,8 @@ namespace Milena.Connectors.Http;
 /// <param name="Headers">The request headers that are copied to the record.</param>
 internal sealed record WebhookRequest(string Topic, WebhookBody Body, IReadOnlyList<Header> Headers);
 
-/// <summary>Accepts requests on one port, and serves each when its record is in the topic.</summary>
-/// <param name="deliver">Completes when the record is in the topic, and throws if it will not get there.</param>
+/// <summary>Accepts requests on one port, and responds to each only after its record is written to the topic.</summary>
+/// <param name="deliver">Writes the record to the topic. Completes when it is written, and throws on failure.</param>
 internal sealed class WebhookServer(
     WebhookSettings settings, IPluginContext task, Func<WebhookRequest, CancellationToken, Task> deliver)
     : IAsyncDisposable
@@ -85,8 +85,8 @@ internal sealed class WebhookServer(
             var (status, message) = await ValidateAndDeliverAsync(context);
             if (status is Status400BadRequest or Status413PayloadTooLarge or Status415UnsupportedMediaType)
             {
-                // The body is at fault, so a retry cannot succeed. Other errors are temporary, or the request is not
-                // meant as a record.
+                // The body is invalid, so a retry cannot succeed and the record is lost. Other errors are not reported:
+                // they are temporary, or the request was not an attempt to send a record.
                 task.ReportDropped($"POST {context.Request.Path} from {context.Connection.RemoteIpAddress}", message);
             }
 
@@ -94,7 +94,7 @@ internal sealed class WebhookServer(
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // The sender has gone: a response would have no reader.
+            // The client has disconnected, so no response can be sent.
         }
         finally
         {

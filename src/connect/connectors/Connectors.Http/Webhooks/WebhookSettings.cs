@@ -14,7 +14,7 @@ internal enum WebhookProof
     Stripe,
 }
 
-/// <summary>The settings of webhooks. They are Milena's own.</summary>
+/// <summary>The settings of the webhook source. They are specific to Milena.</summary>
 /// <param name="Topics">
 /// The topic for each path. A path that ends in an asterisk matches all paths with that prefix.
 /// </param>
@@ -134,8 +134,8 @@ internal sealed record WebhookSettings(
     }
 
     /// <summary>
-    /// Whether a web page may post. Browsers name its site in every POST, also if the site's name resolves to this
-    /// port.
+    /// Whether a web page from this origin may post. Browsers send the Origin header with every POST, even if the
+    /// page's host name resolves to this listener.
     /// </summary>
     public bool AllowsOrigin(string origin)
     {

@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Http;
 
-/// <summary>Takes requests of other services, and brings their bodies into topics.</summary>
+/// <summary>Receives HTTP requests from other services, and writes their bodies to topics.</summary>
 public sealed class WebhookSourceConnector : SourceConnector
 {
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
@@ -16,13 +16,13 @@ public sealed class WebhookSourceConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        var isOpen = WebhookSettings.From(config).Proof == WebhookProof.None;
-        var warning = isOpen ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set." : null;
+        var isUnauthenticated = WebhookSettings.From(config).Proof == WebhookProof.None;
+        var warning = isUnauthenticated ? $"Every request is taken, because {WebhookSettings.SecretKey} is not set." : null;
         context.ReportStatus("security", warning);
         return Task.CompletedTask;
     }
 
-    /// <summary>One task: a port belongs to one listener.</summary>
+    /// <summary>Returns a single task configuration, because only one task can listen on the port.</summary>
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>
         new([_settings]);

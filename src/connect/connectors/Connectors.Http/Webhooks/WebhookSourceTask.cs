@@ -4,15 +4,15 @@ using System.Threading.Channels;
 namespace Milena.Connectors.Http;
 
 /// <summary>
-/// Passes the webhook's requests to the worker as records, and completes each request when its record has arrived.
+/// Passes webhook requests to the worker as records, and completes each request once its record is written to the topic.
 /// </summary>
 internal sealed class WebhookSourceTask : SourceTask
 {
     private const int MaxBatchSize = 1000;
 
     /// <summary>
-    /// The worker reports arrived records only between two polls. So polls are short while senders wait for their
-    /// responses.
+    /// The poll timeout while senders are waiting for responses. It is short because the worker reports written
+    /// records only between polls.
     /// </summary>
     private static readonly TimeSpan ShortPoll = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan LongPoll = TimeSpan.FromSeconds(5);
@@ -37,11 +37,11 @@ internal sealed class WebhookSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        waiting.CancelAfter(_inFlight.IsEmpty ? LongPoll : ShortPoll);
+        using var pollTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        pollTimeout.CancelAfter(_inFlight.IsEmpty ? LongPoll : ShortPoll);
         try
         {
-            await _queue.Reader.WaitToReadAsync(waiting.Token);
+            await _queue.Reader.WaitToReadAsync(pollTimeout.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -103,11 +103,11 @@ internal sealed class WebhookSourceTask : SourceTask
             Headers = request.Headers
         };
         var delivery = new Delivery(record);
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+        using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
         try
         {
-            await _queue.Writer.WriteAsync(delivery, waiting.Token);
-            await delivery.Arrived.Task.WaitAsync(waiting.Token);
+            await _queue.Writer.WriteAsync(delivery, linkedCancellation.Token);
+            await delivery.Arrived.Task.WaitAsync(linkedCancellation.Token);
         }
         finally
         {
@@ -119,7 +119,7 @@ internal sealed class WebhookSourceTask : SourceTask
 
     private sealed record Delivery(SourceRecord Record)
     {
-        /// <summary>The sender has been asked to send it again.</summary>
+        /// <summary>True if the request ended before the record was written, so the sender was told to retry.</summary>
         public volatile bool IsGivenUp;
 
         public TaskCompletionSource Arrived { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -18,12 +18,12 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
     public string? BeforeWriting { get; private init; }
 
     /// <summary>
-    /// False if the settings have SQL that may need other files. The worker decides whether such a connector runs.
+    /// Whether SQL is blocked from accessing files other than the database. False if the configured SQL may need other files; the worker then decides whether the connector may run.
     /// </summary>
     private bool IsConfined { get; init; }
 
     /// <exception cref="ConfigException">The URL is invalid, or its database is not supported.</exception>
-    /// <param name="installed">The databases that packages bring; null for none.</param>
+    /// <param name="installed">The dialects that installed packages provide, or null if there are none.</param>
     public static Database From(ConfigValues config, IEnumerable<DatabaseDialect>? installed = null)
     {
         var text = config.GetString(Url);

@@ -3,9 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>Finds the worker's files that a driver would open, in the connection string that it gets.</summary>
+/// <summary>Finds the files on the worker that a database driver would open, by inspecting its connection string.</summary>
 /// <remarks>
-/// It also knows the drivers of this repository's packages, because a node may keep an earlier version of a package.
+/// The rules for Milena's optional driver packages are also kept here, because a node may still run an older version of such a package.
 /// </remarks>
 internal static partial class DatabaseFiles
 {
@@ -21,7 +21,7 @@ internal static partial class DatabaseFiles
         "serverrsapublickeyfile", "servercertificate", "tnsadmin", "walletlocation", "tokenlocation", "tempdirectory",
     ];
 
-    /// <summary>DuckDB has many settings that reach files, and gets more with each version.</summary>
+    /// <summary>An allowlist, because many DuckDB settings access files and each version adds more.</summary>
     private static readonly HashSet<string> HarmlessInDuckDb =
     [
         "accessmode", "threads", "workerthreads", "memorylimit", "maxmemory", "maxtempdirectorysize",
@@ -29,7 +29,7 @@ internal static partial class DatabaseFiles
         "defaultorder", "defaultnullorder", "preserveinsertionorder",
     ];
 
-    /// <returns>Empty for an invalid URL, with which nothing connects.</returns>
+    /// <returns>The files. Empty if the URL is invalid, because no connection can be opened then.</returns>
     public static IEnumerable<ConfigFile> Find(ConfigValues config, IEnumerable<DatabaseDialect> installed)
     {
         Database database;
@@ -39,13 +39,13 @@ internal static partial class DatabaseFiles
         }
         catch (ConfigException)
         {
-            // The connector's own check, or its start, reports this.
+            // The connector reports the invalid URL when it is validated or started.
             return [];
         }
 
         if (FindUnconfinedSqlSettings(database.Dialect, config) is { Count: > 0 } names)
         {
-            // The URL counts too, or SQL that was stored for a server could be turned to an embedded database.
+            // Include the URL setting. Otherwise, changing only the URL could make SQL that was accepted for a database server run on an embedded database.
             return names.Append(Database.Url).Select(name => new ConfigFile(name, Path: null));
         }
 
@@ -74,26 +74,26 @@ internal static partial class DatabaseFiles
         }
     }
 
-    /// <summary>The settings whose SQL may reach any file. SQL that is not found here runs confined.</summary>
+    /// <summary>Finds the settings whose SQL may access any file. All other SQL runs with file access restricted.</summary>
     public static IReadOnlyList<string> FindUnconfinedSqlSettings(Dialect dialect, ConfigValues config)
     {
         var sqlSettings = SqlKeys.Where(name => !string.IsNullOrWhiteSpace(config.Settings.GetValueOrDefault(name)));
         return dialect.Name switch
         {
-            // Some functions of DuckDB take a path despite its locks, and then abort the process.
+            // Some DuckDB functions accept a path even when file access is locked, and then abort the process.
             DuckDb => dialect.QuotesNames ? [.. sqlSettings] : [.. sqlSettings, Database.Quoting],
             "SQLite" => [.. sqlSettings.Where(name => FileStatement().IsMatch(config.Settings[name]!))],
             _ => [],
         };
     }
 
-    /// <summary>The first statement is always the connector's SELECT.</summary>
+    /// <summary>Matches SQLite statements that can access files. The first statement is skipped, because it is always the connector's SELECT.</summary>
     [GeneratedRegex(@"\A[^;]*;.*\b(attach|vacuum|pragma)\b", RegexOptions.IgnoreCase | RegexOptions.Singleline)]
     private static partial Regex FileStatement();
 
     private static string NormalizeKey(string key) => string.Concat(key.Where(char.IsLetter)).ToLowerInvariant();
 
-    /// <returns>Null stands for any file.</returns>
+    /// <returns>The paths that one connection setting refers to. A null entry means that any file may be accessed.</returns>
     private static string?[] FindPaths(Dialect dialect, string key, string value) => (dialect.Name, key) switch
     {
         _ when PathKeys.Contains(key) => value.Length == 0 ? [] : [value],

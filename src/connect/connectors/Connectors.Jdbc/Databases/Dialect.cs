@@ -31,6 +31,7 @@ internal abstract class Dialect
     /// </summary>
     public virtual bool ReadsOffsets => true;
 
+    /// <summary>Whether strings can contain the NUL character.</summary>
     public virtual bool HoldsZeroBytes => true;
 
     /// <inheritdoc cref="DatabaseDialect.LocksOthersOut"/>
@@ -86,7 +87,7 @@ internal abstract class Dialect
     /// <summary>Names the server and the database for messages.</summary>
     public abstract string Describe(DbConnectionStringBuilder connection);
 
-    /// <summary>Opens a connection, and sets what source and sink rely on in its session.</summary>
+    /// <summary>Opens a connection, and applies the session settings that the source and the sink rely on.</summary>
     public virtual Task OpenAsync(DbConnection connection, string connectionString, CancellationToken cancellation)
     {
         connection.ConnectionString = connectionString;
@@ -101,7 +102,7 @@ internal abstract class Dialect
     /// <returns>The SQL statement, or null if the database has none.</returns>
     public virtual string? SetIsolation(string level) => null;
 
-    /// <summary>A parameter as the text of a statement has it.</summary>
+    /// <summary>Returns the placeholder that refers to a parameter in SQL text.</summary>
     public virtual string Marker(int index) => ParameterName(index);
 
     public virtual string ParameterName(int index) => string.Create(CultureInfo.InvariantCulture, $"@p{index}");
@@ -236,15 +237,15 @@ internal abstract class Dialect
     });
 
     /// <summary>
-    /// A value for which <see cref="ReadTime"/> gives null, as a text that sorts like it:
+    /// Reads an invalid date, for which <see cref="ReadTime"/> returns null, as a string with the same sort order:
     /// <c>2025-02-30 00:00:00.000000</c>.
     /// </summary>
-    /// <returns>Null if the database keeps no such dates.</returns>
+    /// <returns>Null if the database cannot store invalid dates.</returns>
     public virtual string? ReadInvalidTime(DbDataReader reader, int ordinal) => null;
 
     /// <summary>
-    /// The SQL expression for a time in the form of <see cref="ReadInvalidTime"/>. Null if the database keeps no such
-    /// dates.
+    /// The SQL expression that formats a time as <see cref="ReadInvalidTime"/> does. Null if the database cannot store
+    /// invalid dates.
     /// </summary>
     public virtual string? FormatTime(string time) => null;
 
@@ -289,7 +290,7 @@ internal abstract class Dialect
     /// </summary>
     public virtual string TimeIn(Column column) => Select(column);
 
-    /// <summary>The SQL condition for rows in which a column has no time that could be a position.</summary>
+    /// <summary>The SQL condition for rows whose timestamp is missing or invalid, and so cannot serve as a source offset.</summary>
     public virtual string HasNoTime(Column column) => $"{TimeIn(column)} IS NULL";
 
     public virtual void SetTime(DbParameter parameter, WideTime time, string columnType) =>
@@ -403,6 +404,7 @@ internal abstract class Dialect
         return parts.Any(item => item.Length == 0) ? [] : parts;
     }
 
+    /// <summary>Creates a catalog query about a table, binding the name parameters that the SQL uses.</summary>
     protected virtual DbCommand CommandAbout(TableName table, DbConnection connection, string sql)
     {
         var command = connection.CreateCommand();

@@ -5,7 +5,7 @@ internal static class Dialects
 {
     private const string Suffix = "databasedialect";
 
-    /// <summary>The packages of this repository, by the schemes of their databases.</summary>
+    /// <summary>Maps a JDBC scheme to the optional Milena package that supports the database.</summary>
     private static readonly Dictionary<string, string> Packages = new()
     {
         ["oracle"] = "Milena.Connectors.Oracle",
@@ -14,7 +14,7 @@ internal static class Dialects
         ["firebirdsql"] = "Milena.Connectors.Firebird",
     };
 
-    /// <param name="installed">Is only read for a database that is not built in.</param>
+    /// <param name="installed">The dialects from installed packages. Enumerated only if the scheme is not built in.</param>
     public static Dialect GetByScheme(string scheme, bool quotesNames, IEnumerable<DatabaseDialect> installed) =>
         FindDialect(scheme, quotesNames, installed) ?? throw new ConfigException(
             $"No driver for 'jdbc:{scheme}:' is known. There are {string.Join(", ", ListSchemes(installed).Select(item => $"jdbc:{item}:"))}. "

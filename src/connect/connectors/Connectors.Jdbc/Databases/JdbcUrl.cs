@@ -91,7 +91,7 @@ internal sealed record JdbcUrl(
         var host = address.Length == 0 ? properties.GetValueOrDefault("serverName", "localhost") : address;
         return new JdbcUrl(
             "sqlserver",
-            [JdbcHost.Parse(host, 0)],
+            [JdbcHost.Parse(host, defaultPort: 0)],
             properties.GetValueOrDefault("databaseName") ?? properties.GetValueOrDefault("database"),
             properties);
     }
@@ -107,8 +107,8 @@ internal sealed record JdbcUrl(
     }
 
     /// <summary>
-    /// Only an installed dialect knows the form of its address, so <see cref="Database"/> gets all that precedes the
-    /// properties.
+    /// Parses the URL of an installed dialect. Only that dialect knows the address format, so everything before the
+    /// properties is stored unparsed in <see cref="Database"/>.
     /// </summary>
     private static JdbcUrl ParseOther(string scheme, string rest)
     {

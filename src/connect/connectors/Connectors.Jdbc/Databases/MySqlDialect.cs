@@ -283,7 +283,7 @@ internal sealed class MySqlDialect : Dialect
     public override string FormatTime(string time) =>
         $"CONCAT({time}, SUBSTRING('0000-00-00 00:00:00.000000', CHAR_LENGTH({time}) + 1))";
 
-    /// <remarks>A date that the calendar lacks counts as none.</remarks>
+    /// <remarks>An invalid date, such as 30 February, counts as a missing timestamp.</remarks>
     public override string HasNoTime(Column column) =>
         $"TO_DAYS({TimeIn(column)}) IS NULL OR DAY({TimeIn(column)}) > DAY(LAST_DAY({TimeIn(column)}))";
 
@@ -374,7 +374,7 @@ internal sealed class MySqlDialect : Dialect
 
     public override bool IsDataError(DbException error) => MySqlErrors.IsDataError(error);
 
-    /// <remarks>MyISAM, Aria and MEMORY have none. A view has no engine, and counts as a table that has them.</remarks>
+    /// <remarks>The MyISAM, Aria and MEMORY engines are not transactional. A view has no engine, and is assumed to be transactional.</remarks>
     public override async Task<bool> HasTransactionsAsync(
         DbConnection connection, TableName table, CancellationToken cancellation)
     {

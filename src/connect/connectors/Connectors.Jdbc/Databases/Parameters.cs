@@ -8,7 +8,7 @@ namespace Milena.Connectors.Jdbc;
 /// </summary>
 internal readonly struct Parameters(Dialect dialect, DbCommand command)
 {
-    /// <returns>The parameter as the statement's text has it.</returns>
+    /// <returns>The placeholder that refers to the parameter in the SQL text.</returns>
     public string Add(object? value) => Add(parameter => parameter.Value = value ?? DBNull.Value);
 
     /// <inheritdoc cref="Add(object?)"/>

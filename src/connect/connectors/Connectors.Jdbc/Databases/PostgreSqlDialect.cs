@@ -321,7 +321,7 @@ internal sealed class PostgreSqlDialect : Dialect
 
     public override bool IsDataError(DbException error) => error is PostgresException failure && failure.SqlState switch
     {
-        // A sequence that is used up and a partition that is missing stop all new rows.
+        // An exhausted sequence (2200H) or a missing partition blocks all new rows, so neither is the fault of one record.
         "2200H" => false,
         PostgresErrorCodes.CheckViolation => failure.Routine != "ExecFindPartition",
 

@@ -34,9 +34,8 @@ internal sealed class SqlServerDialect : Dialect
 
     /// <remarks>
     /// CLR types, including the spatial ones, have no system type. Their columns are reported as nullable, because a
-    /// topic whose schema began without these columns accepts only optional new fields. OBJECT_ID also finds a table of
-    /// another database,
-    /// whose id means some other table in this catalog.
+    /// topic whose schema began without these columns accepts only optional new fields. The query checks the catalog
+    /// because OBJECT_ID also resolves tables in other databases, whose ids refer to unrelated tables in this one.
     /// </remarks>
     protected override string ColumnsSql =>
         $"""
@@ -139,7 +138,7 @@ internal sealed class SqlServerDialect : Dialect
     }
 
     /// <remarks>
-    /// A server may turn the counts of rows off for all sessions, and the table of offsets relies on them.
+    /// A server may disable affected-row counts for all sessions, but <see cref="OffsetTable"/> relies on those counts.
     /// </remarks>
     public override string? BeforeWriting(JdbcUrl? url) => "SET NOCOUNT OFF";
 
@@ -173,8 +172,8 @@ internal sealed class SqlServerDialect : Dialect
         "real" => ColumnKind.Float32,
         "float" => ColumnKind.Float64,
         "decimal" or "numeric" => ColumnType.Decimal(type),
-        "money" => new ColumnType(ColumnKind.Decimal, 19, 4),
-        "smallmoney" => new ColumnType(ColumnKind.Decimal, 10, 4),
+        "money" => new ColumnType(ColumnKind.Decimal, Precision: 19, Scale: 4),
+        "smallmoney" => new ColumnType(ColumnKind.Decimal, Precision: 10, Scale: 4),
         "date" => ColumnKind.Date,
         "time" => ColumnKind.Time,
         "datetime" or "datetime2" or "smalldatetime" => ColumnKind.Timestamp,

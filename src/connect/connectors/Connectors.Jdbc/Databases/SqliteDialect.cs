@@ -32,7 +32,7 @@ internal sealed class SqliteDialect : Dialect
 
     public override bool KeepsAnyValue => true;
 
-    /// <remarks>SQLite keeps texts in a column whose type contains <c>TEXT</c>, and so all digits.</remarks>
+    /// <remarks>SQLite stores values as strings if the column's type name contains <c>TEXT</c>, so no digits are lost.</remarks>
     public override string VariableDecimalColumn => DebeziumTypes.DecimalText;
 
     protected override (char Open, char Close) Quotes => ('"', '"');
@@ -87,7 +87,7 @@ internal sealed class SqliteDialect : Dialect
         builder.Pooling = false;
     }
 
-    /// <summary>Keeps SQL within the URL's file. <c>VACUUM INTO</c> attaches its target, so it is denied too.</summary>
+    /// <summary>Blocks SQL from accessing any file but the database. This also blocks <c>VACUUM INTO</c>, which attaches its target.</summary>
     public static void DenyOtherFiles(DbConnection connection)
     {
         var handle = ((SqliteConnection)connection).Handle;
@@ -217,8 +217,8 @@ internal sealed class SqliteDialect : Dialect
     public override bool IsDataError(DbException error) =>
         error is SqliteException
         {
-            SqliteErrorCode: TooBig or Constraint
-            or Mismatch, SqliteExtendedErrorCode: not RaisedByTrigger
+            SqliteErrorCode: TooBig or Constraint or Mismatch,
+            SqliteExtendedErrorCode: not RaisedByTrigger,
         };
 
     public override bool IsMissingTable(DbException error) =>

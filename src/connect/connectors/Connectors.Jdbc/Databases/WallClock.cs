@@ -56,10 +56,10 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
 
         if (offset[0] is '+' or '-'
             && TimeSpan.TryParseExact(
-                offset[1..], [@"hh\:mm", "hhmm", "hh", "%h"], CultureInfo.InvariantCulture, out var distance)
-            && distance <= MaxUtcOffset)
+                offset[1..], [@"hh\:mm", "hhmm", "hh", "%h"], CultureInfo.InvariantCulture, out var absoluteOffset)
+            && absoluteOffset <= MaxUtcOffset)
         {
-            var utcOffset = offset[0] == '-' ? -distance : distance;
+            var utcOffset = offset[0] == '-' ? -absoluteOffset : absoluteOffset;
             return TimeZoneInfo.CreateCustomTimeZone(name, utcOffset, name, name);
         }
 

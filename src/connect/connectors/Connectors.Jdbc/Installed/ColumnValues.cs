@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Converts values to the few types that <see cref="DatabaseDialect.SetValue"/> gets, so that no dialect depends on how
-/// its database parses texts.
+/// Converts values to the small set of types that <see cref="DatabaseDialect.SetValue"/> accepts, so that no dialect
+/// depends on how its database parses strings.
 /// </summary>
 internal static partial class ColumnValues
 {
@@ -16,6 +16,7 @@ internal static partial class ColumnValues
         (_, bool flag) when column.IsNumber => ConvertForColumn(column, Convert.ToInt64(flag)),
         (ColumnKind.Boolean, _) => ConvertToBoolean(value),
         _ when column.IsNumber => ConvertToNumber(column.Kind, value),
+        // The date and time kinds are the last members of the enum.
         ( >= ColumnKind.Date, _) => ConvertToTime(column.Kind, value),
         (ColumnKind.Bytes, byte[] bytes) => bytes,
         (ColumnKind.Bytes, string text) => System.Text.Encoding.UTF8.GetBytes(text),
@@ -56,17 +57,17 @@ internal static partial class ColumnValues
         var text = Convert.ToString(value, CultureInfo.InvariantCulture)!;
         if (kind is ColumnKind.Float32 or ColumnKind.Float64)
         {
-            double wide;
+            double doubleValue;
             if (value is float single)
             {
-                wide = single;
+                doubleValue = single;
             }
-            else if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out wide))
+            else if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out doubleValue))
             {
                 throw new DataException("It is no number.");
             }
 
-            return kind == ColumnKind.Float32 ? (object)(float)wide : wide;
+            return kind == ColumnKind.Float32 ? (object)(float)doubleValue : doubleValue;
         }
 
         if (!BigDecimal.TryParse(text, out var number))
@@ -74,6 +75,7 @@ internal static partial class ColumnValues
             throw new DataException("It is no number with digits.");
         }
 
+        // Remove trailing zeros from the fraction.
         while (number.Scale > 0 && (number.Unscaled % 10).IsZero)
         {
             number = new BigDecimal(number.Unscaled / 10, number.Scale - 1);
@@ -84,19 +86,19 @@ internal static partial class ColumnValues
             return number;
         }
 
-        var whole = number.WithScale(0).Unscaled;
+        var integer = number.WithScale(0).Unscaled;
         // The integer kinds are consecutive, and each has twice the bits of the one before.
         var bitCount = 8 << (kind - ColumnKind.Int8);
-        if (whole.GetBitLength() >= bitCount)
+        if (integer.GetBitLength() >= bitCount)
         {
             throw new DataException("The number is out of range.");
         }
 
         return kind switch
         {
-            ColumnKind.Int64 => (object)(long)whole,
-            ColumnKind.Int32 => (object)(int)whole,
-            _ => (object)(short)whole,
+            ColumnKind.Int64 => (object)(long)integer,
+            ColumnKind.Int32 => (object)(int)integer,
+            _ => (object)(short)integer,
         };
     }
 
@@ -113,7 +115,7 @@ internal static partial class ColumnValues
             return kind switch
             {
                 ColumnKind.Time => sinceMidnight,
-                // A database without a type for times of day keeps them on the first day of 1970.
+                // In a database without a time-of-day type, the time is stored as a timestamp on 1970-01-01.
                 ColumnKind.Timestamp => default(WideTime) + sinceMidnight,
                 _ => throw new DataException("It has no date."),
             };
@@ -123,8 +125,8 @@ internal static partial class ColumnValues
         {
             DateTimeOffset moment => ((WideTime)moment.DateTime, moment.Offset),
             DateOnly date => (date.ToDateTime(TimeOnly.MinValue), TimeSpan.Zero),
-            string text when WideTime.TryParse(text, out var parsed, out var distance) =>
-                (parsed, distance ?? TimeSpan.Zero),
+            string text when WideTime.TryParse(text, out var parsed, out var parsedOffset) =>
+                (parsed, parsedOffset ?? TimeSpan.Zero),
             _ => throw new DataException("It is no date or time in the form of ISO 8601."),
         };
         return kind switch

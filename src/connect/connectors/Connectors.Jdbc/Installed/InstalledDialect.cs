@@ -7,7 +7,7 @@ using DataException = Milena.Connect.Api.DataException;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// The dialect of a database from an installed package: its description, completed by its provider and by standard SQL.
+/// Adapts the <see cref="DatabaseDialect"/> of an installed package. Anything that the package does not specify falls back to the ADO.NET provider's metadata or to standard SQL.
 /// </summary>
 internal sealed partial class InstalledDialect(DatabaseDialect description) : Dialect
 {
@@ -18,7 +18,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     private char _marker = description.ParameterMarker ?? '@';
 
-    /// <summary>Null until the first connection is open.</summary>
+    /// <summary>The SQL type names that the provider lists. Null until the first connection is open.</summary>
     private IReadOnlySet<string>? _typeNames;
 
     public override string Name => description.Name;
@@ -37,7 +37,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     public override string NullableColumn => "";
 
     public override string? VariableDecimalColumn =>
-        ColumnFor(LogicalTypes.DecimalSchema(ColumnType.ScaleWithoutLimit), false, false);
+        ColumnFor(LogicalTypes.DecimalSchema(ColumnType.ScaleWithoutLimit), isKey: false, hasMicroseconds: false);
 
     protected override (char Open, char Close) Quotes { get; } = description.Quotes
         ?? ProviderSchema.GetQuotes(description.Factory);
@@ -201,7 +201,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         var value = reader.GetValue(ordinal);
         if (value is not Stream stream)
         {
-            // Other objects, such as lists, would become the names of their types.
+            // Reject other objects, such as lists: converting them to a string would yield only their type name.
             if (value is not (byte[] or IConvertible or IFormattable))
             {
                 throw new DataException($"Its provider gives a {value.GetType().Name}.");
@@ -218,7 +218,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         }
     }
 
-    /// <remarks>A text from the database may have the form <c>.5</c> or <c>1E+40</c>.</remarks>
+    /// <remarks>Normalizes the number, because the database may return forms such as <c>.5</c> or <c>1E+40</c>.</remarks>
     public override string ReadNumber(DbDataReader reader, int ordinal)
     {
         var text = base.ReadNumber(reader, ordinal);
@@ -267,8 +267,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
         var serverTime = ReadTime(reader, 0)!.Value.Clamped;
 
-        // The worker's clock only tells the database's time zone. Minutes and seconds are the database's, whose clock
-        // writes the rows.
+        // The worker's clock is used only to infer the server's UTC offset. The time itself comes from the server,
+        // because the server's clock sets the rows' timestamps.
         var serverOffset = Math.Round((serverTime - DateTime.UtcNow) / ZoneStep) * ZoneStep;
         var utc = serverTime - serverOffset;
         var now = serverTime;
@@ -285,8 +285,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
             now = utc;
         }
 
-        // Whole seconds, because a column may store only those: a later row of the same second would have the time of
-        // rows that were read.
+        // Truncate to whole seconds, because a column may store only seconds: a row written later in the same second
+        // would have the timestamp of rows already read, and be missed.
         now -= delay;
         return (WideTime)now.AddTicks(-(now.Ticks % TimeSpan.TicksPerSecond));
     }
@@ -354,7 +354,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         return command;
     }
 
-    /// <summary>The database folds a name that the statements have without quotes.</summary>
+    /// <summary>Returns a name as the catalog stores it. Some databases convert unquoted names to upper case.</summary>
     private string GetStoredName(string name)
     {
         var isFolded = description.FoldsToCapitals && Quote(name) == name;

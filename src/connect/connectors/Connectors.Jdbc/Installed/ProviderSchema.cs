@@ -16,7 +16,7 @@ internal static class ProviderSchema
     }
 
     /// <remarks>
-    /// The format <c>{0}</c> means that the marker is a part of the name. Such providers take <c>@</c>.
+    /// The format <c>{0}</c> means that the marker is part of the parameter name. Such providers use <c>@</c>.
     /// </remarks>
     public static char GetParameterMarker(DbConnection connection)
     {
@@ -37,8 +37,8 @@ internal static class ProviderSchema
     }
 
     /// <summary>
-    /// The tables of the connection's database. The names of the collection's columns are those of SQL's standard, or
-    /// of ODBC.
+    /// Lists the tables of the connection's database. A provider's metadata columns may have either the standard SQL
+    /// names or the ODBC names.
     /// </summary>
     public static IReadOnlyList<TableEntry> ListTables(DbConnection connection, string dialect)
     {
@@ -79,8 +79,8 @@ internal static class ProviderSchema
         ];
     }
 
-    /// <summary>The columns of a table or subquery, by a query that returns no rows.</summary>
-    /// <param name="isTable">Only the columns of a table are known to be keys, or never null.</param>
+    /// <summary>Lists the columns of a table or subquery by running a query that returns no rows.</summary>
+    /// <param name="isTable">False for a subquery, for which key and nullability information is not available.</param>
     public static async Task<IReadOnlyList<Column>> ListColumnsAsync(
         DbConnection connection, string from, bool isTable, DatabaseDialect dialect, CancellationToken cancellation)
     {

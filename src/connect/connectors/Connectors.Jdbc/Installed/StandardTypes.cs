@@ -4,16 +4,16 @@ using System.Numerics;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// The types of standard SQL, which count where the dialect of an installed database says nothing else.
+/// The standard SQL type mappings. They apply unless an installed dialect overrides them.
 /// </summary>
 internal static class StandardTypes
 {
     private const int MaxPrecision = 38;
 
-    /// <summary>The scale of a new column for decimals without a fixed one.</summary>
+    /// <summary>The scale of a new column for variable-scale decimals.</summary>
     private const int FallbackScale = 18;
 
-    /// <summary>For the values of each .NET type, an SQL type that holds them all.</summary>
+    /// <summary>Maps each .NET type to an SQL type that can store all of its values.</summary>
     private static readonly Dictionary<Type, string> SqlTypesByClrType = new()
     {
         [typeof(bool)] = "boolean",
@@ -55,9 +55,9 @@ internal static class StandardTypes
     };
 
     /// <summary>
-    /// The type of a result's column: the provider's name for it, unless that would be misunderstood.
+    /// Returns the provider's type name for a result column. If that name would be classified incorrectly, returns the standard SQL name for the column's .NET type instead.
     /// </summary>
-    /// <param name="values">The .NET type of its values.</param>
+    /// <param name="values">The .NET type of the column's values.</param>
     public static string ResolveTypeName(
         string name, Type values, string? precision, string? scale, DatabaseDialect dialect)
     {
@@ -128,7 +128,7 @@ internal static class StandardTypes
     {
         if (scale >= ColumnType.ScaleWithoutLimit)
         {
-            return new ColumnType(ColumnKind.Decimal, 0, ColumnType.ScaleWithoutLimit);
+            return new ColumnType(ColumnKind.Decimal, Precision: 0, ColumnType.ScaleWithoutLimit);
         }
 
         return new ColumnType(ColumnKind.Decimal, MaxPrecision, Math.Max(scale, 0));

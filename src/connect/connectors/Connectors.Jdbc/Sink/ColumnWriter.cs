@@ -37,15 +37,15 @@ internal sealed class ColumnWriter(
     public void Set(DbParameter parameter, object? value)
     {
         var logicalValue = value is not null && _convert is not null ? _convert(value) : value;
-        var fitted = ConvertValue(logicalValue);
-        if (dialect.StoresEmptyAsNull && fitted is ("" or byte[] { Length: 0 }))
+        var columnValue = ConvertValue(logicalValue);
+        if (dialect.StoresEmptyAsNull && columnValue is ("" or byte[] { Length: 0 }))
         {
             ReportChangeOnce("holds null in place of an empty value");
         }
 
         try
         {
-            dialect.SetValue(parameter, schema, fitted, _typeName, _type);
+            dialect.SetValue(parameter, schema, columnValue, _typeName, _type);
         }
         catch (DataException e)
         {
@@ -55,7 +55,7 @@ internal sealed class ColumnWriter(
         // Oracle's DATE has a time of day, in whole seconds.
         var isDateWithTime = _typeName.Name == "date" && _type.Kind == ColumnKind.Timestamp;
         if (isDateWithTime
-            && ColumnValues.ConvertForColumn(_type, fitted) is WideTime time
+            && ColumnValues.ConvertForColumn(_type, columnValue) is WideTime time
             && time.Ticks % TimeSpan.TicksPerSecond != 0)
         {
             ReportChangeOnce($"drops the fraction of a second from times such as {time}");
@@ -81,7 +81,7 @@ internal sealed class ColumnWriter(
         DateOnly date when IsYear => date.Year,
         null or DateOnly => value,
         _ when WideTime.Of(schema, value) is { } time =>
-            value is int ? FormatWideTime(time, null, value) : ConvertInstant(time, value),
+            value is int ? FormatWideTime(time, offset: null, value) : ConvertInstant(time, value),
         int when schema.Name == LogicalTypes.Time => "24:00:00",
         string text => ConvertText(text),
         sbyte or short or int or long or float or double or BigDecimal => ConvertNumber(value),
@@ -169,7 +169,7 @@ internal sealed class ColumnWriter(
                 return time.Year;
             }
 
-            return time.FitsDateTime ? text : FormatWideTime(time, null, text);
+            return time.FitsDateTime ? text : FormatWideTime(time, offset: null, text);
         }
 
         if (offset is null && _type.Kind == ColumnKind.Timestamp)
@@ -201,14 +201,14 @@ internal sealed class ColumnWriter(
             return value;
         }
 
-        var isWhole = value is sbyte or short or int or long;
+        var isInteger = value is sbyte or short or int or long;
         return _type.Kind switch
         {
             ColumnKind.Float32 or ColumnKind.Float64 => ConvertToFloat(value),
             _ when dialect.KeepsAnyValue => IsStoredAsFloat(value) ? ConvertToFloat(value) : value,
             ColumnKind.Decimal => ConvertToDecimal(value),
-            _ when _type.IsNumber && !isWhole => ConvertToInteger(value),
-            ColumnKind.Date when isWhole && !IsYear && IsTooSmallForDate(value) =>
+            _ when _type.IsNumber && !isInteger => ConvertToInteger(value),
+            ColumnKind.Date when isInteger && !IsYear && IsTooSmallForDate(value) =>
                 throw CreateValueError(
                     value, "A number without a schema is no date. Dates need a converter that keeps schemas."),
             _ => value,
@@ -245,8 +245,8 @@ internal sealed class ColumnWriter(
     private object ConvertToDecimal(object value)
     {
         var number = ToBigDecimal(value);
-        var digits = _type.Precision - _type.Scale + number.Scale;
-        if (_type.Precision > 0 && BigInteger.Abs(number.Unscaled) >= BigInteger.Pow(10, Math.Max(digits, 0)))
+        var maxUnscaledDigits = _type.Precision - _type.Scale + number.Scale;
+        if (_type.Precision > 0 && BigInteger.Abs(number.Unscaled) >= BigInteger.Pow(10, Math.Max(maxUnscaledDigits, 0)))
         {
             throw CreateValueError(number, "The number has too many digits.");
         }
@@ -281,8 +281,8 @@ internal sealed class ColumnWriter(
         }
 
         var exact = ToBigDecimal(value);
-        var wide = double.Parse(exact.ToString(), CultureInfo.InvariantCulture);
-        var stored = isSingle ? (object)(float)wide : wide;
+        var doubleValue = double.Parse(exact.ToString(), CultureInfo.InvariantCulture);
+        var stored = isSingle ? (object)(float)doubleValue : doubleValue;
         if (stored is float.PositiveInfinity or float.NegativeInfinity or double.PositiveInfinity
             or double.NegativeInfinity)
         {

@@ -4,16 +4,16 @@ using System.Numerics;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Debezium's logical types, which sources of changes write: times as counts of their own units, and decimals as
-/// structs.
+/// Converts the Debezium logical types that change data capture sources produce. These types represent times as
+/// integers in various units, and decimals as structs.
 /// </summary>
 internal static class DebeziumTypes
 {
     public const string VariableDecimal = "io.debezium.data.VariableScaleDecimal";
 
     /// <summary>
-    /// The type of a column that gets a <see cref="VariableDecimal"/> as digits. Other text columns get the struct as
-    /// JSON.
+    /// The column type that stores a <see cref="VariableDecimal"/> as a string of digits. Other text columns store the
+    /// struct as JSON.
     /// </summary>
     public const string DecimalText = "DECIMAL_TEXT";
 
@@ -22,7 +22,7 @@ internal static class DebeziumTypes
     /// <summary>The scale of a new column for <see cref="VariableDecimal"/>, where the database needs one.</summary>
     private const int Scale = 18;
 
-    /// <summary>Connect's type that decides the type of a new column.</summary>
+    /// <summary>Maps a Debezium type to the Connect logical type that determines the SQL type of a new column.</summary>
     public static Schema ForNewColumn(Schema schema) => schema.Name switch
     {
         $"{Time}Date" => LogicalTypes.DateSchema,
@@ -35,9 +35,10 @@ internal static class DebeziumTypes
     public static bool HasMicroseconds(Schema schema) =>
         schema.Name is $"{Time}MicroTime" or $"{Time}NanoTime" or $"{Time}MicroTimestamp" or $"{Time}NanoTimestamp";
 
-    /// <summary>Converts a field's values to what they mean in a column.</summary>
+    /// <summary>Finds the function that converts a Debezium field's values for the given column.</summary>
     /// <returns>
-    /// Null for other types, and where the column has the underlying type: a column of numbers gets a time's number.
+    /// Null if no conversion is needed: the field has no Debezium type, or the column has the field's underlying type.
+    /// For example, a numeric column stores a time as its raw number.
     /// </returns>
     public static Func<object, object>? FindConversion(Schema schema, TypeName name, ColumnType column) =>
         (schema.Name, schema.Type) switch
@@ -56,10 +57,10 @@ internal static class DebeziumTypes
             ($"{Time}MicroTimestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000_000),
             ($"{Time}NanoTimestamp", SchemaType.Int64) =>
                 value => FormatTimestamp((long)value, perSecond: 1_000_000_000),
-            // PostgreSQL would take the bare number for seconds.
+            // Add the unit, because PostgreSQL interprets a plain number as seconds.
             ($"{Time}MicroDuration", SchemaType.Int64) when name.Word == "interval" =>
                 value => string.Create(CultureInfo.InvariantCulture, $"{value} microseconds"),
-            // These end in Z, although the source's column has no time zone.
+            // Remove the trailing Z: these values have it even though the source column has no time zone.
             ($"{Time}IsoDate" or $"{Time}IsoTime" or $"{Time}IsoTimestamp", SchemaType.String)
                 when column.Kind != ColumnKind.String =>
                 value => ((string)value).TrimEnd('Z'),
@@ -84,7 +85,7 @@ internal static class DebeziumTypes
         return new BigDecimal(new BigInteger(digits, isBigEndian: true), scale);
     }
 
-    /// <summary>A string, because the time may be 24:00, and from MySQL any duration.</summary>
+    /// <summary>Formats a time as a string, because it may be 24:00 or, if it comes from MySQL, any duration.</summary>
     private static string FormatTimeOfDay(long ticks)
     {
         var time = new TimeSpan(ticks).Duration();
@@ -95,11 +96,11 @@ internal static class DebeziumTypes
     }
 
     /// <summary>
-    /// A string without an offset: the number is the reading of a clock, which no time zone may shift.
+    /// Formats a timestamp without a UTC offset. The value is a wall-clock time, so no time zone conversion may apply.
     /// </summary>
     private static string FormatTimestamp(long count, long perSecond)
     {
-        // The infinite times have the same numbers in every unit.
+        // The sentinel values for infinity are the same in every unit, so they can be detected as milliseconds.
         var time = WideTime.OfMilliseconds(count);
         if (!time.IsInfinite)
         {

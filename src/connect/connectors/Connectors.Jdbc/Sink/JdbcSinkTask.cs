@@ -6,10 +6,10 @@ using DataException = Milena.Connect.Api.DataException;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Writes each batch in one transaction. If a bad record fails it, its halves get transactions of their own.
+/// Writes each batch in one transaction. If a bad record fails the transaction, the batch is split and each half is retried in its own transaction.
 /// </summary>
 /// <remarks>
-/// Savepoints would not do: some databases have none, and in SQL Server and SQLite an error can end the whole
+/// Savepoints cannot be used instead: some databases lack them, and in SQL Server and SQLite an error can end the whole
 /// transaction.
 /// </remarks>
 internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : BatchSinkTask("database")
@@ -29,7 +29,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     private int? _maxRetries;
     private int _failures;
 
-    /// <summary>Whether the tables were read again during this batch.</summary>
+    /// <summary>Whether the table metadata has already been reloaded during the current batch.</summary>
     private bool _hasFreshTables;
 
     protected override string Destination => _database.Where;
@@ -147,7 +147,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
     private static SinkPartition GetPartition(SinkRecord record) => new(record.Origin.Topic, record.Origin.Partition);
 
-    /// <exception cref="BatchRejectedException">Nothing was written, and the halves may be tried.</exception>
+    /// <exception cref="BatchRejectedException">Nothing was written. The caller may split the batch and retry.</exception>
     private async Task CommitBatchAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
         bool wasWritten;
@@ -176,7 +176,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     }
 
     /// <summary>
-    /// Finds the record that fails the task, and writes nothing. Each dry run includes the rows before its part.
+    /// Finds and rejects the first bad record by bisecting the batch with dry runs, so that no rows are committed. Each dry run also replays the valid records that precede the part being tested.
     /// </summary>
     private Task RejectFirstBadRecordAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
@@ -191,7 +191,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             (record, error) => RejectAsync(record, error, cancellation));
     }
 
-    /// <returns>False if nothing was tried, because a rollback could not undo it.</returns>
+    /// <returns>False if no write was attempted, because it might need a rollback and a table is not transactional.</returns>
     /// <exception cref="BatchRejectedException">A record is bad, and nothing was written.</exception>
     private async Task<bool> TryWriteAsync(
         IReadOnlyList<SinkRecord> records, bool isDryRun, CancellationToken cancellation)
@@ -328,8 +328,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     }
 
     /// <summary>
-    /// Whether the error is known to be about the values of a record. Drivers throw .NET's own exceptions when they
-    /// convert one.
+    /// Whether a record's values are known to have caused the error. Drivers throw standard .NET exceptions when they
+    /// fail to convert a value.
     /// </summary>
     private bool IsDataError(Exception error) => !IsTemporary(error) && error switch
     {

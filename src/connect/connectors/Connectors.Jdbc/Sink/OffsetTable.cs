@@ -8,7 +8,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
 {
     private const int MaxNameLength = 200;
 
-    /// <summary>Some databases from packages, such as Firebird, have keys of only 2 KB.</summary>
+    /// <summary>A lower limit, because some installed databases, such as Firebird, limit index keys to 2 KB.</summary>
     private const int MaxNameLengthOfInstalledDialects = 150;
 
     private readonly TableName _table = dialect.ParseName(name);
@@ -54,6 +54,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         return value is null or DBNull ? null : Convert.ToInt64(value, CultureInfo.InvariantCulture);
     }
 
+    /// <summary>Updates a partition's stored offset, provided that it still has the expected value.</summary>
     /// <param name="last">The offset that this task expects in the table; null for none.</param>
     /// <returns>
     /// False if another task has written in the meantime. The transaction must then not be committed.
@@ -94,6 +95,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         }
         catch (DbException e) when (last is null && dialect.IsDataError(e))
         {
+            // Another task inserted the row first, so the INSERT violates the primary key.
             return false;
         }
     }

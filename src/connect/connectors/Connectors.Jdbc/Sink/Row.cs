@@ -113,7 +113,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                     $"The record's value has no fields, and {SinkSettings.KeyModeKey}=record_value needs them.");
         }
 
-        var others = new List<SinkColumn>();
+        var nonKeyColumns = new List<SinkColumn>();
         if (value is { Type: SchemaType.Struct })
         {
             foreach (var (index, field) in value.Fields.Index())
@@ -122,23 +122,23 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                 var isIncluded = settings.Fields.Count == 0 || settings.Fields.Contains(field.Name);
                 if (isIncluded && !isKey)
                 {
-                    others.Add(new SinkColumn(field.Name, ToColumnSchema(field.Schema)));
+                    nonKeyColumns.Add(new SinkColumn(field.Name, ToColumnSchema(field.Schema)));
                     readers.Add((_, _, recordValue) => ReadField((Struct)recordValue!, field.Name, index));
                 }
             }
         }
         else if (value is not null)
         {
-            others.Add(new SinkColumn(settings.TextColumn, Schema.String.Optional()));
+            nonKeyColumns.Add(new SinkColumn(settings.TextColumn, Schema.String.Optional()));
             readers.Add((_, _, recordValue) => recordValue);
         }
 
-        if (keys.Count + others.Count <= 0)
+        if (keys.Count + nonKeyColumns.Count <= 0)
         {
             throw new DataException("The record has no field to write.");
         }
 
-        return new Plan(new RowShape(keys, others), readers);
+        return new Plan(new RowShape(keys, nonKeyColumns), readers);
 
         void AddKeyColumn(string name, Schema schema, Reading reading)
         {
@@ -176,7 +176,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
     }
 
     /// <summary>
-    /// Structs, arrays and maps are written as JSON strings, except for the struct that is a decimal.
+    /// Structs, arrays and maps are written as JSON strings, except for Debezium's variable-scale decimal struct.
     /// </summary>
     private static Schema ToColumnSchema(Schema schema)
     {
@@ -196,7 +196,9 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         _ => value,
     };
 
+    /// <summary>Extracts one column's value from a record.</summary>
     private delegate object? Reading(SinkRecord record, object? key, object? value);
 
+    /// <summary>The columns for one pair of key and value schemas, and the function that reads each column.</summary>
     private sealed record Plan(RowShape Shape, IReadOnlyList<Reading> Read);
 }

@@ -9,10 +9,10 @@ namespace Milena.Connectors.Jdbc;
 /// </summary>
 internal sealed class RowWriter(Dialect dialect, TableManager tables)
 {
-    /// <summary>The most statements in one message to the server. Larger batches are hardly faster.</summary>
+    /// <summary>The maximum number of statements in one message to the server. Larger batches are barely faster.</summary>
     private const int MaxStatements = 500;
 
-    /// <summary>The most bytes in a message with several statements.</summary>
+    /// <summary>The maximum size of a message that contains several statements.</summary>
     private const long MaxBatchBytes = 2 << 20;
 
     /// <summary>The bytes that a row is assumed to need besides its statement and values, such as separators.</summary>
@@ -153,7 +153,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
         var statements = await tables.PrepareAsync(connection, row, cancellation);
         if (statements is null)
         {
-            return (null, new TableStatements(null, null, []));
+            return (null, new TableStatements(Write: null, Delete: null, Columns: []));
         }
 
         var sql = row.IsDelete ? statements.Delete : statements.Write;
@@ -167,6 +167,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
         var count = row.IsDelete ? row.Shape.Keys.Count : columns.Count;
         for (var position = 0; position < count; position++)
         {
+            // Add the parameters in statement order. A row lists its keys first, but an UPDATE uses them last.
             var index = (first + position) % count;
             var parameter = dialect.Factory.CreateParameter()!;
             parameter.ParameterName = dialect.ParameterName(index);

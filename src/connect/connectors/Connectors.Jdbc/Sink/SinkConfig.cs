@@ -19,6 +19,10 @@ internal enum KeyMode
 }
 
 /// <summary>The settings of the sink, named as in Confluent's connector.</summary>
+/// <param name="Deletes">Whether a tombstone deletes the row with its key.</param>
+/// <param name="Creates">Whether missing tables are created.</param>
+/// <param name="Evolves">Whether missing columns are added.</param>
+/// <param name="UsesDefaults">Whether a null field is replaced with its schema's default value.</param>
 internal sealed record SinkSettings(
     InsertMode Insert,
     KeyMode Keys,

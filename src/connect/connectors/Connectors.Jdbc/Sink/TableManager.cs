@@ -9,7 +9,7 @@ namespace Milena.Connectors.Jdbc;
 /// <param name="Delete">The DELETE. Null if the rows have no key.</param>
 /// <param name="Columns">In the order of a row's values.</param>
 /// <param name="FirstWritten">
-/// The value whose parameter stands first in <paramref name="Write"/>: an UPDATE has the keys last.
+/// The index of the row value that is the first parameter of <paramref name="Write"/>. It is not 0 for an UPDATE, in which the keys come last.
 /// </param>
 internal sealed record TableStatements(
     string? Write, string? Delete, IReadOnlyList<ColumnWriter> Columns, int FirstWritten = 0)
@@ -29,7 +29,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 
     /// <returns>Null if the row is a delete and its table does not exist.</returns>
     /// <exception cref="DataException">
-    /// The row has a field for which the table has no column, and can get none.
+    /// The table has no column for one of the row's fields, and the column cannot be added.
     /// </exception>
     /// <exception cref="ConnectException">The table is missing, or cannot be changed.</exception>
     public async ValueTask<TableStatements?> PrepareAsync(
@@ -150,16 +150,16 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
     private TableStatements BuildStatements(TableName table, RowShape shape, IReadOnlyList<Column> columns)
     {
         var keys = shape.Keys.Select(column => dialect.Quote(FindColumn(columns, column.Name)!.Name)).ToList();
-        var others = shape.Others.Select(column => dialect.Quote(FindColumn(columns, column.Name)!.Name)).ToList();
-        var values = Enumerable.Range(0, keys.Count + others.Count).Select(dialect.Marker).ToList();
+        var nonKeys = shape.Others.Select(column => dialect.Quote(FindColumn(columns, column.Name)!.Name)).ToList();
+        var values = Enumerable.Range(0, keys.Count + nonKeys.Count).Select(dialect.Marker).ToList();
         var name = dialect.Quote(table);
         var where = string.Join(" AND ", keys.Select((column, index) => $"{column} = {values[index]}"));
-        var assignments = others.Zip(values[keys.Count..], (column, value) => $"{column} = {value}");
+        var assignments = nonKeys.Zip(values[keys.Count..], (column, value) => $"{column} = {value}");
         var write = settings.Insert switch
         {
-            InsertMode.Insert => Dialect.Insert(name, keys.Concat(others), values),
-            InsertMode.Upsert => dialect.Upsert(name, keys, others, values),
-            _ when others.Count == 0 => null,
+            InsertMode.Insert => Dialect.Insert(name, keys.Concat(nonKeys), values),
+            InsertMode.Upsert => dialect.Upsert(name, keys, nonKeys, values),
+            _ when nonKeys.Count == 0 => null,
             _ => $"UPDATE {name} SET {string.Join(", ", assignments)} WHERE {where}",
         };
         var writers = shape.All.Select(

@@ -23,7 +23,7 @@ internal sealed class ColumnReader
     private readonly Func<DbDataReader, object?> _read;
     private readonly Action<Column, string>? _onInvalidDate;
 
-    /// <param name="onInvalidDate">Gets each date that the calendar lacks, unless it is all zeros.</param>
+    /// <param name="onInvalidDate">Called for each invalid date, such as 30 February, except for 0000-00-00.</param>
     public ColumnReader(
         Dialect dialect,
         Column column,
@@ -48,7 +48,7 @@ internal sealed class ColumnReader
 
     public Field Field { get; }
 
-    /// <summary>What the field gets in place of a date that does not exist.</summary>
+    /// <summary>The value that replaces an invalid date in the record.</summary>
     private WideTime? InvalidDateSubstitute => _column.IsNullable ? default(WideTime?) : Epoch;
 
     /// <exception cref="DataException">The value does not fit the field's schema.</exception>
@@ -67,7 +67,7 @@ internal sealed class ColumnReader
             when (e is FormatException or OverflowException or InvalidCastException or ArgumentException
                 or DataException)
         {
-            var fix = TypeName.Parse(_column.Type) switch
+            var advice = TypeName.Parse(_column.Type) switch
             {
                 { Word: "bigint", IsUnsigned: true } => $"{SourceConfig.UnsignedLongs}=decimal holds it.",
                 { Word: "time" } when Field.Schema.Name is not null =>
@@ -75,7 +75,7 @@ internal sealed class ColumnReader
                 _ => $"A {SourceConfig.Query} with CAST can change its type.",
             };
             throw new DataException(
-                $"The column '{_column.Name}' ({_column.Type}) holds a value that is no {Field.Schema}: {e.Message} {fix}",
+                $"The column '{_column.Name}' ({_column.Type}) holds a value that is no {Field.Schema}: {e.Message} {advice}",
                 e);
         }
     }
@@ -118,6 +118,7 @@ internal sealed class ColumnReader
         };
         if (fitsInt64 && prefersInteger)
         {
+            // Choose the smallest integer type that can store every number with this many digits.
             return precision switch
             {
                 > 9 => (Schema.Int64, row => (long)ReadInteger(row)),

@@ -8,7 +8,7 @@ namespace Milena.Connectors.Jdbc;
 /// <param name="Times">The timestamp columns. The first that is not null in a row is used.</param>
 internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Column> Times)
 {
-    private static readonly Cursor Bulk = new(ReadMode.Bulk, null, []);
+    private static readonly Cursor Bulk = new(ReadMode.Bulk, Counter: null, Times: []);
 
     private static readonly HashSet<string> UpdateTimeNames =
     [
@@ -26,9 +26,10 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     public bool IsExact => Counter is not null;
 
     /// <summary>
-    /// Set if rows may have no time. Then a catch-up query before the query by time reads the rows that the latter
-    /// cannot find: with a counter, the new rows whose time is null or behind the position; in bulk mode, all rows
-    /// without a time.
+    /// The cursor of the catch-up query, set only if the timestamp column is nullable. That query runs before the
+    /// timestamp query and reads the rows which the timestamp query would miss. With an incrementing column, these are
+    /// the new rows whose timestamp is null or older than the current position. Without one, they are all rows that
+    /// have no timestamp.
     /// </summary>
     public Cursor? CatchUp { get; private init; }
 
@@ -53,10 +54,10 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         IReadOnlyList<Column> times = timeNames.Count == 0
             ? GuessTimeColumns(dialect, columns)
             : [.. timeNames.Select(GetColumn)];
-        if (times.FirstOrDefault(column => !dialect.IsTime(GetKind(dialect, column))) is { } other)
+        if (times.FirstOrDefault(column => !dialect.IsTime(GetKind(dialect, column))) is { } nonTimeColumn)
         {
             throw new ConfigException(
-                $"The column {other.Name} of {table} is {other.Type}, and {SourceConfig.Times} needs a time.");
+                $"The column {nonTimeColumn.Name} of {table} is {nonTimeColumn.Type}, and {SourceConfig.Times} needs a time.");
         }
 
         times = dialect.Align(times);
@@ -69,8 +70,8 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             var hasCounter = hasNamedColumns ? counterName is not null : counter is not null;
             var hasTimes = hasNamedColumns ? timeNames.Count > 0 : times.Count > 0;
 
-            // Without a counter, a new row with an old time would never be found. Only a column that the database sets
-            // is trusted then.
+            // Without an incrementing column, a new row with an old timestamp would never be found. In that case, rely
+            // on the timestamp column only if the database sets it automatically.
             if (needsCatchUp && !hasCounter && !times[0].IsTouched)
             {
                 hasTimes = false;

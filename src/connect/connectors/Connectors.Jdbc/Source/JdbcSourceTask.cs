@@ -83,23 +83,23 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var next = _tables.MinBy(table => table.DueAt);
-        var wait = next is null ? MaxWaitMs : Math.Min(next.DueAt - Environment.TickCount64, MaxWaitMs);
-        if (wait > 0)
+        var nextTable = _tables.MinBy(table => table.DueAt);
+        var waitMs = nextTable is null ? MaxWaitMs : Math.Min(nextTable.DueAt - Environment.TickCount64, MaxWaitMs);
+        if (waitMs > 0)
         {
             if (_database.Dialect.LocksOthersOut)
             {
                 await DisconnectAsync();
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(wait), cancellation);
+            await Task.Delay(TimeSpan.FromMilliseconds(waitMs), cancellation);
             return [];
         }
 
         try
         {
             _connection ??= await ConnectAsync(cancellation);
-            var records = await ReportIfHangingAsync(next!, next!.ReadAsync(_connection, cancellation));
+            var records = await ReportIfHangingAsync(nextTable!, nextTable!.ReadAsync(_connection, cancellation));
             if (_failures > 0)
             {
                 _failures = 0;
@@ -116,7 +116,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         }
         catch (DbException e)
         {
-            throw new ConnectException($"{next!.Name} cannot be read from {_database.Where}: {Reasons.Describe(e)}", e);
+            throw new ConnectException($"{nextTable!.Name} cannot be read from {_database.Where}: {Reasons.Describe(e)}", e);
         }
     }
 

@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>
-/// Keeps offsets in MySQL's TIMESTAMP columns from skipping rows, although the stored timestamp has two possible
-/// meanings.
+/// Prevents skipped rows when a task resumes from an offset in a MySQL TIMESTAMP column. The timestamp in such an
+/// offset is ambiguous.
 /// </summary>
 /// <remarks>
 /// Earlier versions store the server's local time, interpreted in <c>db.timezone</c>. Confluent's connector and users
@@ -42,10 +42,10 @@ internal static class ServerClock
         var shift = TimeSpan.Zero;
         foreach (var moment in new[] { now - Season, now, now + Season })
         {
-            var lead = clock.OffsetAt(moment) - await QueryServerOffsetAsync(moment);
-            if (lead > shift)
+            var offsetDifference = clock.OffsetAt(moment) - await QueryServerOffsetAsync(moment);
+            if (offsetDifference > shift)
             {
-                shift = lead;
+                shift = offsetDifference;
             }
         }
 

@@ -75,9 +75,9 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
     /// </summary>
     private string GetTopicName(TableEntry table, IReadOnlyList<TableEntry> all)
     {
-        var isAlone = table.Reach == Reach.Default
+        var usesUnqualifiedName = table.Reach == Reach.Default
             || !all.Any(other => other != table && other.Name.Name == table.Name.Name);
-        if (isAlone)
+        if (usesUnqualifiedName)
         {
             return SanitizeTopicName(_prefix + table.Name.Name);
         }
@@ -94,6 +94,7 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
                 table.Name.ToString().Equals(name, comparison) && table.Name.ToString() != table.Name.Name);
             if (found.Count > 0 && !isQualifiedName)
             {
+                // An unqualified name prefers the default schema, and never matches a table in another database.
                 var nearest = found.Min(table => table.Reach);
                 found = [.. found.Where(table => table.Reach == nearest && nearest != Reach.Named)];
             }

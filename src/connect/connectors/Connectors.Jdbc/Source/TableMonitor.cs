@@ -85,8 +85,8 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
         }
     }
 
-    /// <summary>All reasons have one subject, so that the newest reason replaces the one before it.</summary>
-    /// <param name="reason">What the connector waits for; null for nothing.</param>
+    /// <summary>Reports every reason under the same status key, so that the newest replaces the previous one.</summary>
+    /// <param name="reason">What the connector is waiting for, or null to clear the status.</param>
     private void ReportWaitReason(string? reason)
     {
         _isWaiting = reason is not null;

@@ -2,9 +2,9 @@ using System.Globalization;
 
 namespace Milena.Connectors.Jdbc;
 
-/// <summary>The time of a row's last change. At most one of the two is set.</summary>
-/// <param name="Valid">In UTC.</param>
-/// <param name="Invalid">From <see cref="Dialect.ReadInvalidTime"/>.</param>
+/// <summary>The timestamp of a row's last change. At most one of the two properties is set.</summary>
+/// <param name="Valid">The timestamp in UTC, if it is a valid date.</param>
+/// <param name="Invalid">The result of <see cref="Dialect.ReadInvalidTime"/>, if it is an invalid date.</param>
 internal readonly record struct RowTime(WideTime? Valid, string? Invalid = null)
 {
     /// <param name="previous">The time of the previous row in timestamp order.</param>
@@ -33,7 +33,7 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     private const string InvalidTimeKey = "milena_invalid_time";
     private const string InvalidCounterKey = "milena_invalid_time_counter";
 
-    public static readonly TablePosition Start = new(null, null);
+    public static readonly TablePosition Start = new(Time: null, Counter: null);
 
     /// <summary>
     /// Represents PostgreSQL's -infinity in offsets. Rows that really have this time are read again after a restart.
@@ -53,20 +53,21 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     public long? Row { get; init; }
 
     /// <summary>
-    /// How much earlier than <see cref="Time"/> the offset's timestamp is: see <see cref="ServerClock"/>. Null where
-    /// unknown.
+    /// The amount that is subtracted from <see cref="Time"/> when the offset is stored, or null if unknown.
+    /// <see cref="ServerClock"/> explains why.
     /// </summary>
     public TimeSpan? Shift { get; init; }
 
     /// <summary>
-    /// The counter of the row at <see cref="Time"/>, if a <see cref="Cursor.CatchUp"/> has taken <see cref="Counter"/>
-    /// for itself. Each row up to <see cref="Counter"/> was then read, or is ahead of this time and tie-breaker.
+    /// The incrementing value of the last row read at <see cref="Time"/>. Used only if <see cref="Counter"/> tracks the
+    /// <see cref="Cursor.CatchUp"/> query instead. In that case, every row up to <see cref="Counter"/> either has been
+    /// read, or sorts after this time and tie-breaker.
     /// </summary>
     public long? TieBreaker { get; init; }
 
     /// <summary>
-    /// The last row, if it is behind <see cref="Time"/> and has a date that the calendar lacks, such as MySQL's
-    /// 2025-02-30.
+    /// The timestamp and incrementing value of the last row read, if that row sorts after <see cref="Time"/> and has an
+    /// invalid date, such as MySQL's 2025-02-30.
     /// </summary>
     public (string Time, long? Counter)? Invalid { get; init; }
 

@@ -116,8 +116,8 @@ internal static class TableQuery
                 text.Append($" AND NOT ({dialect.HasNoTime(cursor.Times[0])})");
             }
 
-            // Newer rows wait for the next catch-up. Otherwise it would find them behind the position, and read them a
-            // second time.
+            // Exclude rows that were inserted after the last catch-up query. If they were read now, the next catch-up
+            // would see new rows with timestamps before the position, and read them a second time.
             if (cursor.CountsApart)
             {
                 var bound = position.Counter is { } end ? $" AND {counter} <= {parameters.Add(end)}" : " AND 1 = 0";
@@ -160,7 +160,7 @@ internal static class TableQuery
     }
 
     /// <summary>
-    /// Builds the query for the row with the highest counter up to a value. Otherwise it returns the table's last row.
+    /// Builds a query for the row with the highest counter that does not exceed the value. If there is no such row or no value, the query returns the table's last row.
     /// </summary>
     public static DbCommand CreateLookup(
         DbConnection connection,
@@ -174,14 +174,14 @@ internal static class TableQuery
         var names = string.Join(", ", columns.Select(dialect.Select));
         var name = dialect.Quote(counter.Name);
         var highest = $"SELECT MAX({name}) FROM {from}";
-        var wanted = $"({highest})";
+        var targetCounterSql = $"({highest})";
         if (value is { } last)
         {
             var upperBound = new Parameters(dialect, command).Add(last);
-            wanted = $"COALESCE(({highest} WHERE {name} <= {upperBound}), ({highest}))";
+            targetCounterSql = $"COALESCE(({highest} WHERE {name} <= {upperBound}), ({highest}))";
         }
 
-        command.CommandText = $"SELECT {names} FROM {from} WHERE {name} = {wanted}";
+        command.CommandText = $"SELECT {names} FROM {from} WHERE {name} = {targetCounterSql}";
         dialect.Expect(command, columns);
         return command;
     }

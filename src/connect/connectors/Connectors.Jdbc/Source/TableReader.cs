@@ -32,7 +32,7 @@ internal sealed class TableReader(
     private List<ColumnReader> _columns = [];
     private Schema _schema = Schema.OfStruct(null);
 
-    /// <summary>The columns of the running query: those of the table, and then the computed times.</summary>
+    /// <summary>The columns of the running query: the table's columns, followed by any computed timestamp columns.</summary>
     private List<Column> _selected = [];
     private bool _knowsServerClock;
     private int _counterOrdinal;
@@ -40,12 +40,12 @@ internal sealed class TableReader(
     private RowFingerprint _emptyFingerprint;
     private bool _isMissing;
 
-    /// <summary>Whether the running query is that of a <see cref="Cursor.CatchUp"/>.</summary>
+    /// <summary>Whether the running query is a catch-up query, which reads rows that the timestamp query would miss. See <see cref="Cursor.CatchUp"/>.</summary>
     private bool _isCatchUp;
     private bool _isCatchUpNext = true;
     private long _catchUpDueAt;
 
-    /// <summary>The table's last row before the running catch-up began.</summary>
+    /// <summary>The counter and fingerprint of the table's last row at the start of the running catch-up query.</summary>
     private (long Counter, long Print)? _catchUpEnd;
 
     /// <summary>
@@ -142,7 +142,7 @@ internal sealed class TableReader(
     private string FromClause => table is null ? $"(\n{settings.Query}\n) milena_query" : _dialect.Quote(table);
 
     /// <summary>
-    /// Schedules another try for a table that cannot be read yet. It comes soon, even if the poll interval is long.
+    /// Schedules a retry for a table that cannot be read yet. The delay is capped at the default poll interval.
     /// </summary>
     private void ScheduleRetry()
     {
@@ -181,13 +181,13 @@ internal sealed class TableReader(
             context.ReportStatus($"table {Name}", null);
         }
 
-        var cursor = Cursor.Choose(settings, _dialect, Name, columns, out var choice);
+        var cursor = Cursor.Choose(settings, _dialect, Name, columns, out var modeStatus);
         _isCatchUp = cursor.CatchUp is not null && _isCatchUpNext && Environment.TickCount64 >= _catchUpDueAt;
         _cursor = _isCatchUp ? cursor.CatchUp! : cursor;
-        if (choice != _modeStatus)
+        if (modeStatus != _modeStatus)
         {
-            _modeStatus = choice;
-            context.ReportStatus($"mode of {Name}", choice);
+            _modeStatus = modeStatus;
+            context.ReportStatus($"mode of {Name}", modeStatus);
         }
 
         if (cursor.Times.Count > 0)
@@ -216,7 +216,7 @@ internal sealed class TableReader(
             }
 
             _catchUpEnd = _isCatchUp
-                ? await FindRowAsync(connection, columns, cursor.Counter!, null, cancellation)
+                ? await FindRowAsync(connection, columns, cursor.Counter!, upTo: null, cancellation)
                 : null;
         }
         else if (!cursor.CountsApart)
@@ -286,7 +286,7 @@ internal sealed class TableReader(
     /// Detects a recreated table, whose counter may have restarted. Reading continues if the table still has the row
     /// that was read last, and otherwise starts from the beginning.
     /// </summary>
-    /// <returns>False while a recreated table is empty, so that the decision must wait.</returns>
+    /// <returns>False if the table was recreated and is still empty, so the check must be repeated later.</returns>
     private async Task<bool> TryFollowTableAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
     {
@@ -298,33 +298,33 @@ internal sealed class TableReader(
             ? null
             : await FindLastRowAsync(connection, columns, counter, cancellation);
         var incarnation = table is null ? "" : await _dialect.FindIncarnationAsync(connection, table, cancellation);
-        if (_position is not { Counter: { } last, Incarnation: { } before } || before == incarnation)
+        if (_position is not { Counter: { } lastCounter, Incarnation: { } previousIncarnation } || previousIncarnation == incarnation)
         {
             _position = _position with { Row = current?.Print ?? _position.Row };
         }
         else
         {
-            if (await FindLastRowAsync(connection, columns, counter, cancellation) is not var (found, print))
+            if (await FindLastRowAsync(connection, columns, counter, cancellation) is not var (foundCounter, fingerprint))
             {
                 return false;
             }
 
-            var isComparable = _position.Row is { } known && RowFingerprint.HaveSameColumns(known, print);
-            var place = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {last}");
-            var isLastRowMissing = isComparable ? print != _position.Row : found != last;
+            var isComparable = _position.Row is { } storedFingerprint && RowFingerprint.HaveSameColumns(storedFingerprint, fingerprint);
+            var lastRowText = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {lastCounter}");
+            var isLastRowMissing = isComparable ? fingerprint != _position.Row : foundCounter != lastCounter;
             if (isLastRowMissing)
             {
                 context.ReportStatus(
                     $"table {Name}",
-                    $"{Name} was made again without the row last read ({place}), so it is read from its beginning.");
+                    $"{Name} was made again without the row last read ({lastRowText}), so it is read from its beginning.");
                 _position = TablePosition.Start;
             }
             else if (!isComparable)
             {
                 context.ReportStatus(
                     $"table {Name}",
-                    $"{Name} was altered or made again, and is read on behind {place}. Reset its offset to read all rows.");
-                _position = _position with { Row = print };
+                    $"{Name} was altered or made again, and is read on behind {lastRowText}. Reset its offset to read all rows.");
+                _position = _position with { Row = fingerprint };
             }
         }
 
@@ -399,14 +399,14 @@ internal sealed class TableReader(
             return;
         }
 
-        if (_pendingRow is { } before)
+        if (_pendingRow is { } previousRow)
         {
-            if (time.IsAfter(before.Time))
+            if (time.IsAfter(previousRow.Time))
             {
-                _position = _position.AdvancePast(before.Time);
+                _position = _position.AdvancePast(previousRow.Time);
             }
 
-            records.Add(CreateRecord(before.Value));
+            records.Add(CreateRecord(previousRow.Value));
         }
 
         _pendingRow = (value, time);
@@ -438,9 +438,9 @@ internal sealed class TableReader(
         }
 
         var isPageFull = _dialect.ReadsInPages && _cursor!.IsExact && _rowsInPage == settings.BatchRows;
-        var isChosenBulk = _cursor!.Mode == ReadMode.Bulk && settings.Mode is null;
+        var isAutomaticBulk = _cursor!.Mode == ReadMode.Bulk && settings.Mode is null;
         var pollInterval = settings.PollInterval ?? SourceSettings.UsualPoll;
-        var pause = isChosenBulk ? settings.BulkInterval : pollInterval;
+        var pause = isAutomaticBulk ? settings.BulkInterval : pollInterval;
         var pauseMs = (long)pause.TotalMilliseconds;
         DueAt = Environment.TickCount64;
         if (!isPageFull && !_isCatchUp)
@@ -448,15 +448,16 @@ internal sealed class TableReader(
             DueAt += pauseMs;
         }
 
+        // A full page continues with the same query. Otherwise the catch-up and timestamp queries alternate.
         _isCatchUpNext = isPageFull ? _isCatchUp : !_isCatchUp;
-        if (_isCatchUp && isChosenBulk)
+        if (_isCatchUp && isAutomaticBulk)
         {
             _catchUpDueAt = Environment.TickCount64 + pauseMs;
         }
         else if (_isCatchUp && !isPageFull && _catchUpEnd is { } end)
         {
-            // The query by time finds the rows that were left out. A suffix may have limited the rows, so then only an
-            // empty result proves that the catch-up is complete.
+            // Skip to the table's last row: the timestamp query reads the rows that the catch-up did not match. If a
+            // query suffix is set, it may limit the result, so only an empty result proves that the catch-up is done.
             var isComplete = settings.Suffix.Length == 0 || _rowsInPage == 0;
             var hasReachedEnd = _position.Counter >= end.Counter;
             if (isComplete && !hasReachedEnd)
@@ -506,6 +507,8 @@ internal sealed class TableReader(
         DbConnection connection, Cursor cursor, CancellationToken cancellation)
     {
         var initial = settings.Config.GetLong(SourceConfig.Initial);
+
+        // The value -1 means the database's current time.
         if (initial != -1)
         {
             return WideTime.OfMilliseconds(initial);

@@ -102,8 +102,8 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         var session = await _broker.ConnectAsync(_client, cancellation);
         _maxPacketBytes = session.MaximumPacketSize is > 0 ? session.MaximumPacketSize : null;
 
-        // With QoS 2, send one message at a time: brokers order messages by the second exchange, whose order this task
-        // does not control.
+        // With QoS 2, send one message at a time: brokers order messages by their PUBREL packets, and this task does
+        // not control the order of those packets.
         var brokerLimit = session.ReceiveMaximum is > 0 ? session.ReceiveMaximum.Value : MaxConcurrency;
         _maxInFlight = _qos == MqttQualityOfServiceLevel.ExactlyOnce ? 1 : Math.Min(MaxConcurrency, brokerLimit);
         return _client;
@@ -152,7 +152,7 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
             UserProperties = CreateUserProperties(record),
         };
 
-        // The broker would close the connection, which looks like an outage.
+        // Check the size here: the broker would close the connection on an oversized packet, which looks like an outage.
         if (_maxPacketBytes is { } max && GetPacketSize(message) > max)
         {
             throw new DataException(

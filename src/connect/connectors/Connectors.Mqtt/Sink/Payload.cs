@@ -12,7 +12,7 @@ internal static class Payload
         Maps = JsonMaps.Objects,
     };
 
-    /// <exception cref="DataException">There is no JSON for the value.</exception>
+    /// <exception cref="DataException">The value cannot be represented in JSON.</exception>
     public static byte[] ToBytes(Schema? schema, object? value) => value switch
     {
         null => [],

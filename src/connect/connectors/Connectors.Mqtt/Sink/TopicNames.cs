@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>The topics of MQTT that records go to.</summary>
+/// <summary>Determines the MQTT topic to which each record is published.</summary>
 internal sealed class TopicNames(ConfigValues config)
 {
     private readonly string _format = config.GetString(MqttSinkConnector.TopicFormat);

@@ -14,10 +14,10 @@ internal sealed class IncomingMessage(MqttPublishPacket packet, IMqttChannelAdap
 
     public DateTimeOffset Time { get; } = DateTimeOffset.UtcNow;
 
-    /// <summary>The connection over which it was last received. The broker expects the acknowledgement there.</summary>
+    /// <summary>The connection that last delivered this message. The acknowledgement must be sent on it.</summary>
     public IMqttChannelAdapter Connection { get; set; } = connection;
 
-    /// <summary>Whether its record is in the topic.</summary>
+    /// <summary>Whether the message's record has been written to the Kafka topic.</summary>
     public bool HasArrived { get; set; }
 }
 
@@ -26,8 +26,8 @@ internal sealed class IncomingMessage(MqttPublishPacket packet, IMqttChannelAdap
 /// topic.
 /// </summary>
 /// <remarks>
-/// If the broker has kept the session, it sends unacknowledged messages again over the next connection. Those that are
-/// already here are recognized, and do not become a second record.
+/// If the broker has kept the session, it redelivers unacknowledged messages on the next connection. The inbox detects
+/// messages that it already has, so they do not produce duplicate records.
 /// </remarks>
 internal sealed class Inbox
 {
@@ -51,7 +51,7 @@ internal sealed class Inbox
         }
     }
 
-    /// <summary>Whether the next message is to stay with the broker for now.</summary>
+    /// <summary>Whether the buffer is full, so that reading from the broker must pause.</summary>
     public bool IsFull
     {
         get
@@ -131,7 +131,7 @@ internal sealed class Inbox
             if (!isExactlyOnce)
             {
                 // With QoS 1, the broker may reuse the id as soon as it has the acknowledgement. With QoS 2, the id
-                // stays in use until the second exchange.
+                // stays in use until the broker sends PUBREL.
                 _unacknowledged.Remove(id);
             }
         }
@@ -144,8 +144,8 @@ internal sealed class Inbox
         }
         catch (Exception) when (!cancellation.IsCancellationRequested)
         {
-            // The connection is lost. The broker sends the message again over the next one, and gets the response
-            // there.
+            // The connection is lost. Keep tracking the message, so that it is acknowledged when the broker redelivers
+            // it on the next connection.
             lock (_lock)
             {
                 _unacknowledged.TryAdd(id, message);
@@ -162,7 +162,7 @@ internal sealed class Inbox
         }
     }
 
-    /// <summary>Forgets all ids when the broker starts a new session, in which they mean other messages.</summary>
+    /// <summary>Forgets all packet ids when the broker starts a new session, because that session reuses the ids.</summary>
     public void ForgetSession()
     {
         lock (_lock)

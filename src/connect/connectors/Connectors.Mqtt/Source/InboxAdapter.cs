@@ -25,7 +25,7 @@ internal sealed class InboxAdapter(IMqttChannelAdapter connection, Inbox inbox) 
     private int _pendingPings;
 
     /// <summary>
-    /// The number of pings that got their responses here. The broker's responses to them come later, and are dropped.
+    /// The number of pings that this adapter answered itself. The broker's later responses to those pings are dropped.
     /// </summary>
     private int _locallyAnsweredPings;
 

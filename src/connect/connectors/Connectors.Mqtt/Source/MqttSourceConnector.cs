@@ -3,7 +3,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Brings the messages of an MQTT broker into topics.</summary>
+/// <summary>Subscribes to an MQTT broker and writes its messages to Kafka topics.</summary>
 [Plugin("io.confluent.connect.mqtt.MqttSourceConnector")]
 [Plugin("io.lenses.streamreactor.connect.mqtt.source.MqttSourceConnector")]
 [Plugin("com.datamountaineer.streamreactor.connect.mqtt.source.MqttSourceConnector")]
@@ -61,8 +61,8 @@ public sealed class MqttSourceConnector : SourceConnector
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation)
     {
-        var all = Subscription.FromConfig(_config);
-        var count = all.Any(subscription => subscription.IsShared) ? max : Math.Min(max, all.Count);
+        var subscriptions = Subscription.FromConfig(_config);
+        var count = subscriptions.Any(subscription => subscription.IsShared) ? max : Math.Min(max, subscriptions.Count);
         return new([.. Enumerable.Range(0, count).Select(index => CreateTaskSettings(index, count))]);
     }
 

@@ -4,7 +4,7 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Converts messages to records, and acknowledges each message when its record has arrived.</summary>
+/// <summary>Converts messages to records, and acknowledges each message once its record is written to the topic.</summary>
 internal sealed class MqttSourceTask : SourceTask
 {
     private const string Client = "client";
@@ -28,11 +28,11 @@ internal sealed class MqttSourceTask : SourceTask
     public override async Task StartAsync(
         ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        var task = GetIntSetting(MqttSourceConnector.Task, 0);
-        var tasks = GetIntSetting(MqttSourceConnector.Tasks, 1);
-        var broker = new Broker(config, $"milena-{context.ConnectorName}", task);
+        var taskIndex = GetIntSetting(MqttSourceConnector.Task, 0);
+        var taskCount = GetIntSetting(MqttSourceConnector.Tasks, 1);
+        var broker = new Broker(config, $"milena-{context.ConnectorName}", taskIndex);
         var qos = MqttConfig.GetQos(config);
-        _subscriptions = Subscription.ForTask(Subscription.FromConfig(config), task, tasks);
+        _subscriptions = Subscription.ForTask(Subscription.FromConfig(config), taskIndex, taskCount);
         _partition = new Dictionary<string, object?> { [Client] = broker.ClientId };
         List<string> filters = [.. _subscriptions.Select(subscription => subscription.Filter).Distinct()];
 

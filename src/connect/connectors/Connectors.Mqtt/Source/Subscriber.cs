@@ -6,7 +6,7 @@ using MQTTnet.Protocol;
 namespace Milena.Connectors.Mqtt;
 
 /// <summary>Keeps a connection with its subscriptions, and reconnects when it is lost.</summary>
-/// <param name="wanted">Filters of topics.</param>
+/// <param name="wanted">The topic filters to subscribe to.</param>
 /// <param name="subscribed">
 /// Filters that an earlier task has subscribed to: the broker may still have its session.
 /// </param>
@@ -27,12 +27,13 @@ internal sealed class Subscriber(
     private Task _running = Task.CompletedTask;
     private volatile Exception? _failure;
 
+    /// <summary>Starts the connection loop. A lost connection is thrown as retriable, which makes the loop reconnect.</summary>
     public void Start() =>
         _running = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
             .Unless(error => error is not RetriableException, error => _failure = error)
             .Start(async () => throw new RetriableException(await RunConnectionAsync()), _stopping.Token);
 
-    /// <exception cref="ConnectException">The broker refuses.</exception>
+    /// <exception cref="ConnectException">The broker has refused the connection or a subscription.</exception>
     public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
@@ -45,14 +46,14 @@ internal sealed class Subscriber(
     /// <returns>Why the connection has ended.</returns>
     private async Task<string> RunConnectionAsync()
     {
-        var lost = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var connectionLost = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var client = new MqttClientFactory().CreateMqttClient(_adapters);
-        client.DisconnectedAsync += end =>
+        client.DisconnectedAsync += disconnect =>
         {
-            if (end.ClientWasConnected)
+            if (disconnect.ClientWasConnected)
             {
-                var reason = end.ReasonString ?? end.Exception?.GetBaseException().Message ?? end.Reason.ToString();
-                lost.TrySetResult($"the connection was lost: {reason}");
+                var reason = disconnect.ReasonString ?? disconnect.Exception?.GetBaseException().Message ?? disconnect.Reason.ToString();
+                connectionLost.TrySetResult($"the connection was lost: {reason}");
             }
 
             return Task.CompletedTask;
@@ -62,7 +63,7 @@ internal sealed class Subscriber(
         {
             await SubscribeAsync(client, session.IsSessionPresent);
             reportFailure(null);
-            return await lost.Task.WaitAsync(_stopping.Token);
+            return await connectionLost.Task.WaitAsync(_stopping.Token);
         }
         catch (Exception e) when (e is not ConnectException && !_stopping.IsCancellationRequested)
         {

@@ -3,19 +3,19 @@ using MQTTnet;
 
 namespace Milena.Connectors.Mqtt;
 
-/// <summary>Messages that are wanted, and the topic that they go to.</summary>
+/// <summary>An MQTT topic filter, and the Kafka topic to which matching messages are written.</summary>
 /// <param name="Filter">
-/// MQTT topics, with the wildcards + and #. <c>$share/GROUP/</c> before it divides the messages among the subscribers
-/// of the group.
+/// The topic filter, which may use the wildcards + and #. The prefix <c>$share/GROUP/</c> divides the messages among
+/// the subscribers of that group.
 /// </param>
-/// <param name="Target"><c>$</c> makes a topic for each topic of MQTT.</param>
+/// <param name="Target">The Kafka topic, or <c>$</c> to derive it from each message's MQTT topic.</param>
 internal sealed partial record Subscription(string Filter, string Target)
 {
     private const string Shared = "$share/";
 
     public bool IsShared => Filter.StartsWith(Shared, StringComparison.Ordinal);
 
-    /// <exception cref="ConfigException">Nothing is wanted, or a filter is wrong.</exception>
+    /// <exception cref="ConfigException">No subscription is configured, or a filter is invalid.</exception>
     public static IReadOnlyList<Subscription> FromConfig(ConfigValues config)
     {
         var subscriptions = ReadSubscriptions(config);
@@ -35,7 +35,7 @@ internal sealed partial record Subscription(string Filter, string Target)
         return subscriptions;
     }
 
-    /// <summary>The subscriptions of one task: all shared ones, and its part of the others.</summary>
+    /// <summary>Selects one task's subscriptions: every shared subscription, plus a round-robin share of the rest.</summary>
     public static IReadOnlyList<Subscription> ForTask(IReadOnlyList<Subscription> all, int task, int tasks) =>
         [.. all.Where(subscription => subscription.IsShared),
             .. all.Where(subscription => !subscription.IsShared).Where((_, index) => index % tasks == task)];
@@ -83,6 +83,7 @@ internal sealed partial record Subscription(string Filter, string Target)
         return filter.Length > 0;
     }
 
+    /// <summary>Matches a character that is not allowed in a Kafka topic name.</summary>
     [GeneratedRegex("[^a-zA-Z0-9._-]")]
     private static partial Regex Forbidden();
 }

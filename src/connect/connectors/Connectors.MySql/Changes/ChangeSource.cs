@@ -23,8 +23,8 @@ internal sealed class ChangeSource(
     public bool IsWithinChange => _stream is { IsWithinChange: true };
 
     /// <summary>
-    /// Whether changes are read. Never in a preview, which must not take the place of the connector among the server's
-    /// replicas.
+    /// Whether the binlog is streamed. A preview never streams, because it would connect with the same replica id and
+    /// displace the running connector.
     /// </summary>
     private bool HasChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
 
@@ -33,6 +33,7 @@ internal sealed class ChangeSource(
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
         Missed.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), DescribeMissingLog, cancellation);
 
+    /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
         if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
@@ -54,7 +55,7 @@ internal sealed class ChangeSource(
 
     public ConnectException Explain(Exception error) => server.Explain(error);
 
-    /// <summary>The connections end with the sequence of <see cref="ReadAsync"/>.</summary>
+    /// <summary>Saves the position. The connections are closed when the enumeration of <see cref="ReadAsync"/> ends.</summary>
     public ValueTask DisposeAsync()
     {
         _position = _stream?.Position ?? _position;
@@ -76,12 +77,12 @@ internal sealed class ChangeSource(
 
     private bool NeedsSnapshot()
     {
-        var isBeginning = _position is null or { IsInSnapshot: true };
+        var isInitialSnapshotPending = _position is null or { IsInSnapshot: true };
         return settings.Snapshot switch
         {
             "no_data" or "schema_only" => false,
-            "always" => isBeginning || !_hasSnapshot,
-            _ => isBeginning,
+            "always" => isInitialSnapshotPending || !_hasSnapshot,
+            _ => isInitialSnapshotPending,
         };
     }
 
@@ -108,31 +109,31 @@ internal sealed class ChangeSource(
         {
             await using var snapshotSession = await server.OpenAsync(cancellation);
             var snapshot = new Snapshot(server, snapshotSession, state, settings, _envelope, context, types);
-            var next = await snapshot.BeginAsync(HasChanges, cancellation);
-            var snapshotPoint = next.Point;
+            var streamStart = await snapshot.BeginAsync(HasChanges, cancellation);
+            var snapshotPoint = streamStart.Point;
             if (HasChanges)
             {
                 await history.LoadAsync(cancellation);
-                (next, rewrites) = await ChooseStreamStartAsync(session, state, next, cancellation);
+                (streamStart, rewrites) = await ChooseStreamStartAsync(session, state, streamStart, cancellation);
             }
 
             var snapshotTables = await snapshot.ListAsync(cancellation);
-            // The replay overwrites rows that DDL has converted or brought since, so an incremental snapshot reads
-            // those tables after it.
+            // Replaying older changes can overwrite rows that later DDL converted or added. Leave such tables out of
+            // the progress, so that an incremental snapshot reads them again after the replay.
             progress.Reset(
                 snapshotTables.Where(table => !rewrites.Exists(statement => statement.Touches(table)))
                     .Select(ChunkSource.ToListedTable));
-            // Store the position before the first row: after a crash, it tells from where the rows that have arrived
-            // must be followed.
-            _position = next with { IsInSnapshot = true };
+            // Store the position before the first row. After a crash, changes to the rows that were already delivered
+            // must be replayed from this position.
+            _position = streamStart with { IsInSnapshot = true };
             yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
-            await foreach (var record in snapshot.ReadAsync(snapshotTables, snapshotPoint, next, cancellation))
+            await foreach (var record in snapshot.ReadAsync(snapshotTables, snapshotPoint, streamStart, cancellation))
             {
                 yield return record;
             }
 
             _hasSnapshot = true;
-            _position = next;
+            _position = streamStart;
         }
         else if (HasChanges)
         {
@@ -153,15 +154,15 @@ internal sealed class ChangeSource(
         }
 
         _position = await CompletePositionAsync(session, state, _position!, cancellation);
-        await using var added = new AddedTables(
+        await using var addedTables = new AddedTables(
             server, session, state, settings, _envelope, context, progress, types, _position)
         {
             Rewrites = rewrites,
         };
-        await added.StartAsync(cancellation);
+        await addedTables.StartAsync(cancellation);
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         _stream = new ChangeStream(
-            settings, state, history, new StoredPrograms(session), added, _warnings, _envelope, _position);
+            settings, state, history, new StoredPrograms(session), addedTables, _warnings, _envelope, _position);
         var events = new XaTransactions(server, session)
             .ResolveAsync(ReadLog(state, _position, settings.ServerId, cancellation), cancellation);
         await foreach (var record in _stream.ReadAsync(events, cancellation))
@@ -204,22 +205,23 @@ internal sealed class ChangeSource(
         return LogReader.ReadAsync(server, from.Point, gtids, serverId, cancellation);
     }
 
-    /// <summary>Adds what lets a later run recognize the position: its GTIDs, and the time of its file.</summary>
+    /// <summary>Adds the GTIDs and the binlog file's creation time, which a later run needs to validate the position.</summary>
     private async Task<Position> CompletePositionAsync(
-        Session session, ServerState state, Position place, CancellationToken cancellation)
+        Session session, ServerState state, Position resumePosition, CancellationToken cancellation)
     {
-        place = await state.WithGtidsAsync(session, place, cancellation);
-        if (place.FileCreated is not null || place.LogOf != state.Identity)
+        resumePosition = await state.WithGtidsAsync(session, resumePosition, cancellation);
+        if (resumePosition.FileCreated is not null || resumePosition.LogOf != state.Identity)
         {
-            return place;
+            return resumePosition;
         }
 
-        return place with { FileCreated = await LogReader.FindCreatedAsync(server, place.Point.File, cancellation) };
+        return resumePosition with { FileCreated = await LogReader.FindCreatedAsync(server, resumePosition.Point.File, cancellation) };
     }
 
+    /// <summary>Returns the reason why streaming from a position would miss changes, or null if none is found.</summary>
     /// <remarks>
-    /// After a reset, the server would skip the new transactions that have the GTIDs or the places of those that were
-    /// read.
+    /// After a binlog reset, new transactions reuse the GTIDs and file positions of transactions that were already
+    /// read, so the server would skip them.
     /// </remarks>
     private async Task<string?> FindGapAsync(
         Session session, ServerState state, Position from, CancellationToken cancellation)

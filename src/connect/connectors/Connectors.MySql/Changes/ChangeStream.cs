@@ -4,7 +4,7 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>Turns the events of the log into records.</summary>
 /// <param name="from">
-/// Where to continue. If a part of the next transaction was read, the server sends it again, and it is skipped.
+/// The position to resume from. If the next transaction was partly read, the server resends all of it, and the rows already delivered are skipped.
 /// </param>
 internal sealed class ChangeStream(
     MySqlSettings settings,
@@ -16,7 +16,7 @@ internal sealed class ChangeStream(
     Envelope envelope,
     Position from)
 {
-    /// <summary>The tables of the transaction, by their ids; null for those that are not read.</summary>
+    /// <summary>The current transaction's tables by table id. The value is null for a table that is not captured.</summary>
     private readonly Dictionary<long, LoggedTable?> _tables = [];
     private readonly Position _resumePosition = from;
     private GtidSet? _gtids = from.Gtids is null ? null : GtidSet.Parse(from.Gtids, state.IsMariaDb);
@@ -29,7 +29,7 @@ internal sealed class ChangeStream(
     public Position Position { get; private set; } = from;
 
     /// <summary>
-    /// The position after the last transaction; null while the next one is read. Another thread may ask.
+    /// The position after the last transaction, or null while a transaction is being read. Safe to read from any thread.
     /// </summary>
     public Position? Rest => _idlePosition;
 
@@ -127,9 +127,9 @@ internal sealed class ChangeStream(
                 break;
             case EventType.TableMap:
                 var map = new ByteReader(logEvent.Body);
-                var id = map.ReadLittleEndian(6);
+                var tableId = map.ReadLittleEndian(6);
                 _ = map.ReadBytes(2); // Flags.
-                _tables[id] = await history.FindAsync(map, logEvent.End, cancellation);
+                _tables[tableId] = await history.FindAsync(map, logEvent.End, cancellation);
                 break;
             case EventType.FormatDescription:
                 BeginLogFile(logEvent);
@@ -159,7 +159,7 @@ internal sealed class ChangeStream(
         _fileCreated = logEvent.Time;
         if (_transaction is null && logEvent.End.File != Position.Point.File)
         {
-            // Follow the files while nothing is written, so that the server may remove the old ones.
+            // Advance to the new file even if no transactions arrive, so that the server can safely purge older files.
             Position = Position with { Point = logEvent.End, LogOf = state.Identity, FileCreated = _fileCreated };
             _idlePosition = Position;
         }
@@ -205,7 +205,7 @@ internal sealed class ChangeStream(
             transaction.CountRow(name);
             added.Snapshot.Apply(table, null, null);
             var records = transaction.Records.Truncate(
-                table, CreateSourceField(logEvent, table, 0), Position.ToOffset());
+                table, CreateSourceField(logEvent, table, row: 0), Position.ToOffset());
             foreach (var record in DeliverChange(records))
             {
                 yield return record;
@@ -236,13 +236,13 @@ internal sealed class ChangeStream(
     private async Task CheckLoggedStatementAsync(
         Statement statement, BinlogPosition end, CancellationToken cancellation)
     {
-        if (await programs.FindReachedAsync(statement, history.Names, cancellation) is { } reached)
+        if (await programs.FindReachedAsync(statement, history.Names, cancellation) is { } affectedTable)
         {
             throw new MissedChangesException(
-                $"the log has a statement on {reached} in place of its rows before {end}. Every session needs binlog_format=ROW");
+                $"the log has a statement on {affectedTable} in place of its rows before {end}. Every session needs binlog_format=ROW");
         }
 
-        // Hosted servers log their heartbeats in this way. The server's own tables cannot have triggers.
+        // Do not warn about system tables: managed servers log their heartbeats as statements on them, and they cannot have triggers.
         if (!statement.Tables.Any(table => table.Database == "mysql"))
         {
             warnings.WarnOfLoggedStatement(end);
@@ -302,8 +302,8 @@ internal sealed class ChangeStream(
     /// </summary>
     private IEnumerable<SourceRecord> DeliverChange(IReadOnlyList<SourceRecord> records)
     {
-        // The records of a repeated row are made and dropped, so that the later ones have their right places in the
-        // transaction.
+        // A row that an earlier run delivered is dropped. Its records were still built, so that later records get the
+        // correct sequence numbers within the transaction.
         if (_transaction!.IsRepeated)
         {
             yield break;

@@ -13,8 +13,8 @@ internal sealed class LoggedTransaction
     private readonly Dictionary<string, long> _savepoints = new(StringComparer.OrdinalIgnoreCase);
     private long _rowCount;
 
-    /// <param name="first">The event with its GTID, or its first statement.</param>
-    /// <param name="resume">Tells which rows an earlier run has read.</param>
+    /// <param name="first">The transaction's GTID event, or else its first statement.</param>
+    /// <param name="resume">The stored position, which records how many rows an earlier run has delivered.</param>
     public LoggedTransaction(LogEvent first, Position resume, ChangeSettings settings, Envelope envelope)
     {
         var body = new ByteReader(first.Body);
@@ -60,7 +60,7 @@ internal sealed class LoggedTransaction
 
     public TransactionRecords Records { get; }
 
-    /// <summary>Whether it lasts until a commit. Otherwise it is one statement.</summary>
+    /// <summary>True if the transaction continues until a commit event; false if it is a single statement.</summary>
     public bool HasBegun { get; private set; }
 
     public bool IsMariaDbXaCommit { get; }

@@ -4,7 +4,7 @@ namespace Milena.Connectors.MySql;
 /// <param name="Snapshot">
 /// The row's place in a snapshot, such as <c>first</c> or <c>last</c>; <c>false</c> for changes.
 /// </param>
-/// <param name="Row">Its index in its event.</param>
+/// <param name="Row">The row's index within its binlog event.</param>
 internal sealed record Origin(
     string Snapshot,
     BinlogPosition Point,

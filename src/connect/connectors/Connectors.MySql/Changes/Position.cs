@@ -4,14 +4,14 @@ using System.Globalization;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// How far the log was read. Stored offsets have Debezium's form, so that each connector can continue where the other
-/// stopped.
+/// How far the binlog has been read. Offsets are stored in Debezium's format, so this connector and Debezium can each
+/// resume from the other's offsets.
 /// </summary>
 /// <param name="Point">The end of the last transaction that was read in full.</param>
 /// <param name="Gtids">
-/// All transactions up to there; null if the server has no GTIDs. If there are any, they count and not the point.
+/// The GTID set of all transactions read, or null if the server does not use GTIDs. If set, it takes precedence over <paramref name="Point"/>.
 /// </param>
-/// <param name="LogOf">The server whose file the point names; null in an offset of Debezium.</param>
+/// <param name="LogOf">The id of the server whose binlog <paramref name="Point"/> refers to. Null in offsets that Debezium wrote.</param>
 internal sealed record Position(BinlogPosition Point, string? Gtids, string? LogOf)
 {
     private const string FileKey = "file";
@@ -24,20 +24,21 @@ internal sealed record Position(BinlogPosition Point, string? Gtids, string? Log
     private const string RowsKey = "rows_of_transaction";
 
     /// <summary>
-    /// When the server created the point's file, in seconds since 1970. A reset log has the same names and GTIDs, but
-    /// other times.
+    /// When the server created the binlog file, in seconds since 1970. This detects a binlog reset, after which file
+    /// names and GTIDs repeat but creation times differ.
     /// </summary>
     public long? FileCreated { get; init; }
 
-    /// <summary>Whether rows of a snapshot still follow.</summary>
+    /// <summary>Whether a snapshot is still in progress.</summary>
     public bool IsInSnapshot { get; init; }
 
-    /// <summary>The transaction after the point, if a part of it was read.</summary>
+    /// <summary>The id of the transaction that follows <see cref="Point"/>, if it was partly read.</summary>
     public string? Transaction { get; init; }
 
     /// <summary>
-    /// How many of its rows were read, for each table. Debezium counts events, but a replica cuts the same rows into
-    /// other events. Tables are counted apart, so that the counts stay true when the lists of tables change.
+    /// The number of rows already read from <see cref="Transaction"/>, per table. Debezium counts events instead, but a
+    /// replica may split the same rows into different events. Counting per table keeps the counts valid when the set of
+    /// captured tables changes.
     /// </summary>
     public ImmutableDictionary<string, long> Rows { get; init; } = [];
 

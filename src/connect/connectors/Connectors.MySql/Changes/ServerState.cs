@@ -25,10 +25,10 @@ internal sealed class ServerState
 
     public bool LogsColumns => HasVariable("binlog_row_metadata", "FULL");
 
-    /// <summary>MySQL logs what foreign keys change since 9.6, unless it leaves them to InnoDB.</summary>
+    /// <summary>Whether foreign key cascades appear in the binlog. MySQL logs them since 9.6, unless InnoDB handles foreign keys natively.</summary>
     public bool LogsCascades => HasVariable("innodb_native_foreign_keys", "OFF");
 
-    /// <summary>Names the server, because a place in a file means nothing on another.</summary>
+    /// <summary>The server's unique id. Offsets include it because a binlog file position is valid on one server only.</summary>
     public string Identity => _variables.GetValueOrDefault("server_uuid") ?? _variables["server_id"];
 
     public static async Task<ServerState> ReadAsync(Session session, CancellationToken cancellation)
@@ -76,7 +76,7 @@ internal sealed class ServerState
     }
 
     /// <summary>
-    /// A table's name as events with rows have it. Where the server ignores case, a statement may spell it otherwise.
+    /// Converts a table name from a statement to the form used in row events. On a case-insensitive server, the two may differ in case.
     /// </summary>
     public TableName NormalizeName(TableName written)
     {
@@ -96,7 +96,7 @@ internal sealed class ServerState
         return new Position(ParseBinlogPosition(status[0], status[1]), gtids, Identity);
     }
 
-    /// <summary>The place in MariaDB's log that belongs to the session's consistent snapshot.</summary>
+    /// <summary>Returns the MariaDB binlog position that corresponds to the session's consistent snapshot.</summary>
     public async Task<Position> FindSnapshotAsync(Session session, CancellationToken cancellation)
     {
         var status = (await session.QueryAsync("SHOW STATUS LIKE 'binlog_snapshot_%'", cancellation))
@@ -105,7 +105,7 @@ internal sealed class ServerState
             ParseBinlogPosition(status["binlog_snapshot_file"], status["binlog_snapshot_position"]), null, Identity);
     }
 
-    /// <summary>Adds the GTIDs to a file position, which only MariaDB can do. It reads the file up to there.</summary>
+    /// <summary>Adds the GTIDs to a file position. Only MariaDB supports this; the server scans the file up to the position.</summary>
     public async Task<Position> WithGtidsAsync(Session session, Position position, CancellationToken cancellation)
     {
         if (!IsMariaDb || position.Gtids is not null)
@@ -124,6 +124,7 @@ internal sealed class ServerState
         if (IsMariaDb)
         {
             var oldestFile = await QueryScalarAsync(session, "SHOW BINARY LOGS", cancellation);
+            // The first event of a binlog file is at position 4.
             query = $"SELECT BINLOG_GTID_POS({Session.FormatLiteral(oldestFile!)}, 4)";
         }
 
@@ -131,7 +132,7 @@ internal sealed class ServerState
         return GtidSet.Parse(purged, IsMariaDb).ToString()!;
     }
 
-    /// <returns>Why the log of this server does not continue at a position; null if nothing says so.</returns>
+    /// <returns>The reason why this server's binlog cannot be resumed from the position, or null if none is found.</returns>
     public async Task<string?> FindGapAsync(Session session, Position position, CancellationToken cancellation)
     {
         if (position.Gtids is null)

@@ -22,14 +22,14 @@ internal sealed class Snapshot(
     /// </summary>
     private readonly List<(BinlogPosition End, Statement Statement)> _ddlSinceStart = [];
 
-    /// <summary>Null if no changes follow, because then the user needs no right to read the log.</summary>
+    /// <summary>How far the binlog has been scanned for DDL. Null in snapshot-only mode, which must not require binlog privileges.</summary>
     private BinlogPosition? _scannedUpTo;
 
     /// <summary>Starts the transaction in which the rows are read.</summary>
     /// <param name="hasChanges">
-    /// Whether changes follow. Otherwise no place in the log is needed, and nothing is locked.
+    /// Whether streaming follows the snapshot. If not, no exact binlog position is needed and no locks are taken.
     /// </param>
-    /// <returns>Where the changes after these rows begin.</returns>
+    /// <returns>The position at which streaming must start after the snapshot.</returns>
     public async Task<Position> BeginAsync(bool hasChanges, CancellationToken cancellation)
     {
         await TableRows.PrepareAsync(session, state, cancellation);
@@ -45,8 +45,8 @@ internal sealed class Snapshot(
             return snapshotPosition;
         }
 
-        // MySQL does not report a snapshot's binlog position, so writers must wait while both are taken. The lock ends
-        // with its connection.
+        // MySQL does not report a snapshot's binlog position, so writes are blocked while the position is read and the
+        // snapshot starts. Closing the lock session releases the lock.
         await using var lockSession = await server.OpenAsync(cancellation);
         if (settings.Locks)
         {
@@ -68,8 +68,8 @@ internal sealed class Snapshot(
     public async Task<List<TableName>> ListAsync(CancellationToken cancellation) =>
         (await _catalog.ListAsync(cancellation)).FindAll(table => settings.HasRows(table.Database, table.Name));
 
-    /// <param name="at">From <see cref="BeginAsync"/>.</param>
-    /// <param name="next">Where the changes continue.</param>
+    /// <param name="at">The snapshot's binlog position, from <see cref="BeginAsync"/>.</param>
+    /// <param name="next">The position at which streaming starts afterwards.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
         List<TableName> tables,
         BinlogPosition at,
@@ -97,15 +97,15 @@ internal sealed class Snapshot(
             return new Position(new BinlogPosition("none", 0), null, state.Identity);
         }
 
-        // The end is taken first, so that a later run with changes repeats some rather than skipping them.
+        // Read the binlog position first, so that a later streaming run may repeat changes but never skips any.
         var end = await state.FindEndAsync(session, cancellation);
         await session.QueryAsync(TableRows.Begin, cancellation);
         return state.IsMariaDb ? await state.FindSnapshotAsync(session, cancellation) : end;
     }
 
     /// <summary>
-    /// MariaDB logs the commit of an XA transaction before it shows the rows. A snapshot that begins in between would
-    /// lack them, and so would the changes after its place.
+    /// Starts the snapshot only if no XA transaction is committing. MariaDB logs an XA commit before its rows become
+    /// visible. If the snapshot began in between, neither the snapshot nor the later stream would contain those rows.
     /// </summary>
     private async Task<Position> BeginWithoutXaAsync(CancellationToken cancellation)
     {
@@ -130,8 +130,8 @@ internal sealed class Snapshot(
     }
 
     /// <summary>
-    /// The server hides later changes of rows from a snapshot, but not later names of tables. After a swap as gh-ost
-    /// makes it, the name would give the rows of the copy as it was when the snapshot began: unfinished.
+    /// Restarts the snapshot if the table was renamed. Snapshot isolation hides later row changes, but not renames.
+    /// After a migration tool such as gh-ost swaps in a copy, a query would read that copy in its earlier, incomplete state.
     /// </summary>
     private async Task CheckNotRenamedAsync(TableName name, CancellationToken cancellation)
     {
@@ -146,7 +146,7 @@ internal sealed class Snapshot(
                     $"{name} was renamed or swapped during the snapshot. All rows are read again.");
             }
 
-            // MySQL's catalog shows the columns as of the snapshot, but a query takes their names as they are now.
+            // MySQL's catalog lists the columns as of the snapshot, but a query resolves the current column names.
             if (!state.IsMariaDb
                 && _ddlSinceStart.Exists(entry => entry.Statement.ReplacesColumns && entry.Statement.Touches(name)))
             {
@@ -178,7 +178,7 @@ internal sealed class Snapshot(
         foreach (var (index, name) in tables.Index())
         {
             context.ReportStatus(Subject, $"Reads the rows of {name}, table {index + 1} of {tables.Count}.");
-            // From here on the transaction keeps others from changing the table's columns.
+            // From here on, the transaction's metadata lock prevents other sessions from altering the table.
             var definition = await _catalog.DescribeAsync(name, cancellation)
                 ?? throw new RetriableException(
                     $"{name} was dropped during the snapshot, or the user may not read it.");

@@ -1,8 +1,8 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Runs the incremental snapshot beside one stream, and tells it what the log says about new, renamed and dropped
-/// tables.
+/// Runs the incremental snapshot alongside one change stream, and updates the snapshot when the binlog shows that
+/// tables were created, renamed or dropped.
 /// </summary>
 internal sealed class AddedTables : IAsyncDisposable
 {
@@ -13,7 +13,7 @@ internal sealed class AddedTables : IAsyncDisposable
     private readonly ChunkSource _chunks;
     private readonly Func<IncrementalSnapshot> _createSnapshot;
 
-    /// <param name="session">That of the stream.</param>
+    /// <param name="session">The change stream's session.</param>
     public AddedTables(
         Server server,
         Session session,
@@ -38,14 +38,14 @@ internal sealed class AddedTables : IAsyncDisposable
     public Watermarks Watermarks { get; }
 
     /// <summary>
-    /// The statements ahead in the log that have converted rows. The log alone does not give the rows of their tables.
+    /// DDL statements later in the binlog that changed rows without logging them. The binlog alone cannot reproduce the contents of their tables.
     /// </summary>
     public IReadOnlyList<Statement> Rewrites { get; init; } = [];
 
     public IncrementalSnapshot Snapshot { get; private set; }
 
     /// <summary>
-    /// Forgets the tables that have left the lists. Call it before an offset moves past changes that they miss.
+    /// Discards the progress of tables that are no longer captured. Call this before the offset advances, because changes to those tables are skipped from then on.
     /// </summary>
     public async Task StartAsync(CancellationToken cancellation)
     {
@@ -57,7 +57,7 @@ internal sealed class AddedTables : IAsyncDisposable
 
     /// <param name="known">The tables that may have existed before the statement.</param>
     /// <returns>
-    /// Whether the progress has changed. The next offset must have that, before it passes the statement.
+    /// Whether the snapshot progress has changed. If so, it must be stored before the offset moves past the statement.
     /// </returns>
     public async Task<bool> TrackAsync(
         Statement definition, IReadOnlyCollection<TableName> known, CancellationToken cancellation)
@@ -75,7 +75,7 @@ internal sealed class AddedTables : IAsyncDisposable
             return false;
         }
 
-        // The listing and the chunk that it holds may be of other tables now.
+        // Restart the snapshot: after this DDL, its table list and current chunk may refer to different tables.
         await Snapshot.DisposeAsync();
         Snapshot = _createSnapshot();
         var before = _progress.Current;
@@ -88,7 +88,7 @@ internal sealed class AddedTables : IAsyncDisposable
             }
             else if (definition.Creates && !mayHaveExisted && !Rewrites.Any(statement => statement.Touches(name)))
             {
-                // All its rows will be in the log. The wait makes sure that the next listing has the table.
+                // A new table needs no snapshot, because all its rows will be in the binlog. Wait until the table is visible, so that the next listing includes it.
                 await _catalog.WaitForAsync(name, cancellation);
                 _progress.Include(ChunkSource.ToListedTable(name));
             }

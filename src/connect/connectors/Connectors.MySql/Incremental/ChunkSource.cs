@@ -17,8 +17,8 @@ internal sealed class ChunkSource(
     : IChunkSource, IAsyncDisposable
 {
     /// <summary>
-    /// Stands for the key of a table that cannot be described now. Reading it is delayed, and a later listing finds the
-    /// key.
+    /// A placeholder for the key of a table whose definition is currently unavailable. The table's snapshot is delayed
+    /// until a later listing finds the key.
     /// </summary>
     private const string UnknownKey = "?";
 
@@ -30,13 +30,13 @@ internal sealed class ChunkSource(
         "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES'";
 
     /// <summary>
-    /// Each DDL statement cancels the running listing. The delay keeps a series of them from opening a connection each.
+    /// Each DDL statement cancels the running listing. This delay avoids opening a connection per statement in a burst of DDL.
     /// </summary>
     private static readonly TimeSpan ListDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly ConcurrentDictionary<TableName, string?> _keyOrders = [];
 
-    /// <summary>The tables in which a chunk has ended at a key that the next query could not name.</summary>
+    /// <summary>The tables that cannot be paged, because a chunk ended at a key value that may have been decoded lossily.</summary>
     private readonly ConcurrentDictionary<TableName, bool> _hasLossyKey = [];
     private Session? _session;
 
@@ -116,7 +116,7 @@ internal sealed class ChunkSource(
         }
         finally
         {
-            // The session is within a result or a transaction, which would keep others from altering the table.
+            // Close the session: its open result set or transaction would block other sessions from altering the table.
             if (!isComplete)
             {
                 await DisposeAsync();

@@ -11,7 +11,7 @@ internal sealed class KeyOrder
     private KeyOrder(List<Column> columns) => _columns = columns;
 
     /// <returns>
-    /// Null if the table has no key whose index gives the order, or whose values can be written back exactly.
+    /// Null unless the table has a key with an ordered index and with values that can be written exactly as SQL literals.
     /// </returns>
     public static KeyOrder? ForTable(TableDefinition table)
     {
@@ -28,8 +28,8 @@ internal sealed class KeyOrder
             throw new ConnectException($"The offset's last key of {query.Table} does not fit the table's key.");
         }
 
-        var after = query.After is null ? "TRUE" : BuildKeyComparison(query.After, 0, ">", ">");
-        var upTo = query.UpTo is null ? "TRUE" : BuildKeyComparison(query.UpTo, 0, "<", "<=");
+        var after = query.After is null ? "TRUE" : BuildKeyComparison(query.After, index: 0, strictOperator: ">", lastOperator: ">");
+        var upTo = query.UpTo is null ? "TRUE" : BuildKeyComparison(query.UpTo, index: 0, strictOperator: "<", lastOperator: "<=");
         var direction = query.IsDescending ? " DESC" : "";
         var order = _columns.Select(column => Session.Quote(column.Name) + direction);
         return $"WHERE {after} AND {upTo} ORDER BY {string.Join(", ", order)} LIMIT {query.MaxRows}";
@@ -47,8 +47,8 @@ internal sealed class KeyOrder
     }
 
     /// <summary>
-    /// Whether a value may stand for other bytes: servers store bytes that are invalid in the character set, and those
-    /// are read as replacement characters.
+    /// Whether a key may differ from the stored bytes. A server can store bytes that are invalid in the character set,
+    /// and those bytes are read as replacement characters.
     /// </summary>
     public bool MayBeLossy(string?[]? key)
     {
@@ -77,7 +77,7 @@ internal sealed class KeyOrder
         var kind => kind is ColumnKind.Binary or ColumnKind.Uuid or ColumnKind.Inet4 or ColumnKind.Inet6,
     };
 
-    /// <summary>Compares column by column, because the servers use no index range for a row comparison.</summary>
+    /// <summary>Compares column by column, because MySQL and MariaDB do not use an index range scan for tuple comparisons.</summary>
     private string BuildKeyComparison(string?[] key, int index, string strictOperator, string lastOperator)
     {
         if (index == _columns.Count - 1)

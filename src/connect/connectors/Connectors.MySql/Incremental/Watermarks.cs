@@ -1,10 +1,10 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Relates the queries of chunks to the stream of changes: how far the stream is, and whether a query sees all up to
-/// there.
+/// Synchronizes incremental snapshot queries with the change stream. It tracks the stream's position, and checks that a
+/// chunk query can see every change up to that position.
 /// </summary>
-/// <remarks>Both servers may send a commit before queries see it. Nothing is written to the database.</remarks>
+/// <remarks>MySQL and MariaDB may both stream a commit before it is visible to queries. This class writes nothing to the database.</remarks>
 internal sealed class Watermarks(ServerState state, MySqlSettings settings, Position from)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
@@ -12,12 +12,12 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     private readonly Lock _lock = new();
 
     /// <summary>
-    /// The key of each table's last change, where only the lock on that row tells whether its transaction has ended.
+    /// The key of each table's last changed row. Recorded only if locking that row is the only way to tell whether its transaction has ended.
     /// </summary>
     private readonly Dictionary<TableName, string?[]> _lastKeys = [];
 
     /// <summary>
-    /// How far this server has sent its log. Unlike the position, it also passes what stands between transactions.
+    /// How far the server has sent its binlog. Unlike <see cref="Position"/>, this also advances over events between transactions.
     /// </summary>
     private BinlogPosition? _sent = from.LogOf == state.Identity ? from.Point : null;
 
@@ -26,7 +26,7 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
 
     public Position Position { get; private set; } = from;
 
-    /// <summary>Call it after each event that leaves no transaction open.</summary>
+    /// <summary>Records the stream's progress. Call this after each event that leaves no transaction open.</summary>
     public void Advance(BinlogPosition sent, Position position, bool isCommit)
     {
         Position = position;
@@ -45,7 +45,7 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     }
 
     /// <param name="isXa">
-    /// MariaDB's snapshots have their place in the log, but the commits of XA transactions do not keep to it.
+    /// Whether the change is part of an XA commit. MariaDB reports a snapshot's binlog position, but an XA commit before that position may still be invisible.
     /// </param>
     public void TrackChange(CapturedTable table, string?[] values, bool isXa)
     {
@@ -56,7 +56,7 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
         }
     }
 
-    /// <summary>A DDL statement waits for all transactions on its table, and may change the key.</summary>
+    /// <summary>Forgets the last keys of the affected tables: DDL waits for all transactions on a table, and may change its key.</summary>
     public void OnDefinition(Statement statement)
     {
         foreach (var name in _lastKeys.Keys.Where(statement.Touches).ToList())
@@ -103,7 +103,7 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     }
 
     /// <summary>
-    /// Locks one row for one statement. It holds no other lock meanwhile, so it cannot cause a deadlock.
+    /// Waits for the last change's transaction by briefly locking its row. No other lock is held, so this cannot deadlock.
     /// </summary>
     private async Task WaitForLastChangeAsync(Session session, TableName name, CancellationToken cancellation)
     {

@@ -6,7 +6,7 @@ namespace Milena.Connectors.MySql;
 /// <summary>Writes MySQL's binary JSON as the server writes it in the results of queries.</summary>
 internal static class BinaryJson
 {
-    /// <summary>The server's own limit.</summary>
+    /// <summary>MySQL's limit for the nesting depth of JSON.</summary>
     private const int MaxDepth = 100;
 
     // The types of JSON values.
@@ -44,7 +44,7 @@ internal static class BinaryJson
         }
 
         var text = new StringBuilder();
-        WriteValue(text, stored.Span[0], stored[1..], 0);
+        WriteValue(text, type: stored.Span[0], data: stored[1..], depth: 0);
         return text.ToString();
     }
 
@@ -154,7 +154,7 @@ internal static class BinaryJson
     }
 
     /// <summary>
-    /// The shortest digits. The server uses an exponent below 1e-15, and for whole numbers from 1e15 on.
+    /// Formats a double with the fewest digits that round-trip. Like the server, it uses an exponent below 1e-15 and for integers from 1e15 on.
     /// </summary>
     private static string FormatDouble(double value)
     {
@@ -190,10 +190,10 @@ internal static class BinaryJson
     /// <summary>Formats a value that keeps its SQL type within JSON.</summary>
     private static string FormatOpaqueValue(byte type, ByteReader reader) => type switch
     {
-        SqlDecimal => StoredValues.ReadDecimal(reader, reader.ReadByte(), reader.ReadByte()),
-        SqlDate => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), 0)[..10]}\"",
-        SqlTime => $"\"{StoredValues.FormatTime(reader.ReadLittleEndian(8), 6)}\"",
-        SqlTimestamp or SqlDateTime => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), 6)}\"",
+        SqlDecimal => StoredValues.ReadDecimal(reader, precision: reader.ReadByte(), scale: reader.ReadByte()),
+        SqlDate => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), digits: 0)[..10]}\"",
+        SqlTime => $"\"{StoredValues.FormatTime(reader.ReadLittleEndian(8), digits: 6)}\"",
+        SqlTimestamp or SqlDateTime => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), digits: 6)}\"",
         SqlVarString => WriteString(new StringBuilder(), reader.ReadString(reader.Rest.Length)).ToString(),
         _ => $"\"base64:type{type}:{FormatBase64Lines(reader.Rest.Span)}\"",
     };
@@ -207,20 +207,20 @@ internal static class BinaryJson
     private static StringBuilder WriteString(StringBuilder text, string value)
     {
         text.Append('"');
-        foreach (var letter in value)
+        foreach (var character in value)
         {
-            var escape = "\"\\\b\f\n\r\t".IndexOf(letter, StringComparison.Ordinal);
+            var escape = "\"\\\b\f\n\r\t".IndexOf(character, StringComparison.Ordinal);
             if (escape >= 0)
             {
                 text.Append('\\').Append("\"\\bfnrt"[escape]);
             }
-            else if (letter < ' ')
+            else if (character < ' ')
             {
-                text.Append(CultureInfo.InvariantCulture, $"\\u{(int)letter:x4}");
+                text.Append(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}");
             }
             else
             {
-                text.Append(letter);
+                text.Append(character);
             }
         }
 

@@ -4,12 +4,12 @@ using System.Globalization;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// The transactions that were read, by their global ids. Unlike a place in a file, it means the same on every server of
-/// a cluster.
+/// A set of global transaction ids (GTIDs). Unlike a binlog file position, a GTID set is valid on every server of a
+/// cluster.
 /// </summary>
 internal abstract class GtidSet
 {
-    /// <exception cref="ConnectException">The text is no set of this kind of server.</exception>
+    /// <exception cref="ConnectException">The text is not a valid GTID set for this server type.</exception>
     public static GtidSet Parse(string text, bool isMariaDb)
     {
         try
@@ -28,7 +28,7 @@ internal abstract class GtidSet
     /// <param name="gtid">One id, or one element of a set's text.</param>
     public abstract GtidSet With(string gtid);
 
-    /// <summary>Whether this has every transaction of another set of its kind.</summary>
+    /// <summary>Whether this set contains every transaction of another set of the same type.</summary>
     public abstract bool Covers(GtidSet other);
 
     protected static long ParseNumber(string text) => long.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
@@ -62,7 +62,7 @@ internal sealed class MariaDbGtids(ImmutableDictionary<long, (long Server, long 
 }
 
 /// <summary>
-/// Ranges of transactions for each server that has written, as UUID:1-5:7. The ranges are sorted, and do not touch.
+/// The ranges of transaction numbers per originating server, as in UUID:1-5:7. The ranges are sorted, and adjacent ranges are merged.
 /// </summary>
 internal sealed class MySqlGtids(ImmutableDictionary<Guid, (long First, long Last)[]> ranges) : GtidSet
 {
@@ -94,7 +94,7 @@ internal sealed class MySqlGtids(ImmutableDictionary<Guid, (long First, long Las
     public override bool Covers(GtidSet other) =>
         ((MySqlGtids)other)._ranges.All(server => server.Value.All(range => CoversRange(server.Key, range)));
 
-    /// <summary>The form of COM_BINLOG_DUMP_GTID, in which the end of a range is exclusive.</summary>
+    /// <summary>Encodes the set for COM_BINLOG_DUMP_GTID, in which the end of a range is exclusive.</summary>
     public byte[] ToBytes()
     {
         var bytes = new List<byte>();

@@ -61,7 +61,7 @@ internal enum MariaDbGtidFlags
 /// <param name="ServerId">The server on which the change was made.</param>
 /// <param name="Start">The position of the event in its file.</param>
 /// <param name="End">
-/// Where the next event starts. Events within a compressed transaction have the start and the end of the whole.
+/// Where the next event starts. Events inside a compressed transaction share the start and end of the enclosing event.
 /// </param>
 /// <param name="Body">What follows the header, without the checksum.</param>
 internal sealed record LogEvent(
@@ -75,16 +75,16 @@ internal sealed record LogEvent(
 {
     public bool IsStatement => Type is EventType.Query or EventType.CompressedQuery or EventType.ExecuteLoad;
 
-    /// <summary>Whether it begins a transaction.</summary>
+    /// <summary>Whether this is a GTID event, which begins a transaction.</summary>
     public bool IsGtid => Type is EventType.Gtid or EventType.AnonymousGtid or EventType.MariaDbGtid;
 
-    /// <summary>The flags follow the sequence number and the domain.</summary>
+    /// <summary>Tests a MariaDB GTID flag. The flags byte follows the 8-byte sequence number and the 4-byte domain.</summary>
     public bool HasMariaDbFlag(MariaDbGtidFlags flag) =>
         Type == EventType.MariaDbGtid && ((MariaDbGtidFlags)Body.Span[12]).HasFlag(flag);
 
     /// <summary>
-    /// MariaDB's compressed data: a byte whose low three bits tell how many bytes the length has, the length, and the
-    /// data.
+    /// Decompresses MariaDB's format: a header byte, the uncompressed length, and the data. The header's low three bits
+    /// give the size of the length field.
     /// </summary>
     /// <param name="isColumn">
     /// In a column, the first byte may also say "not compressed", or "without zlib's wrapper".

@@ -29,17 +29,18 @@ internal static class LogReader
     private const byte ThroughGtidFlag = 4;
 
     /// <summary>
-    /// The server sends a heartbeat after five idle seconds. "NONE" says that checksums are understood, and that the
-    /// first event, which comes before a file's description, has none. Capability 4 is MariaDB's GTIDs.
+    /// Requests a heartbeat after five idle seconds. Setting the checksum to NONE tells the server that this client
+    /// supports checksums, and that the first event, which precedes the format description, must not have one.
+    /// Capability 4 announces support for MariaDB's GTIDs.
     /// </summary>
     private const string SessionSetupSql = "SET @master_heartbeat_period = 5000000000, @source_heartbeat_period = 5000000000, "
         + "@master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4";
 
     private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
 
-    /// <param name="gtids">What to leave out; null to start at <paramref name="from"/>.</param>
+    /// <param name="gtids">The transactions that the server should skip, or null to start at <paramref name="from"/>.</param>
     /// <param name="serverId">
-    /// Unique among the server's replicas. With 0, the sequence ends at the end of the log.
+    /// The replica id, which must be unique among the server's replicas. With 0, reading stops at the end of the log instead of waiting for new events.
     /// </param>
     public static async IAsyncEnumerable<LogEvent> ReadAsync(
         Server server,
@@ -53,12 +54,12 @@ internal static class LogReader
         await session.QueryAsync(setup, cancellation);
         var start = gtids is null ? from : new BinlogPosition("", FirstEventPosition);
         await session.Packets.SendCommandAsync(BuildDumpCommand(start, gtids as MySqlGtids, serverId), cancellation);
-        using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var idleTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var point = from;
         var hasChecksums = false;
         while (true)
         {
-            var packet = await ReadPacketAsync(session.Packets, silence, cancellation);
+            var packet = await ReadPacketAsync(session.Packets, idleTimeout, cancellation);
             if (Packets.IsEnd(packet))
             {
                 yield break;
@@ -68,6 +69,7 @@ internal static class LogReader
             var logEvent = ParseEvent(bytes, point);
             if (logEvent.Type == EventType.FormatDescription)
             {
+                // The byte before the checksum names the algorithm: 1 is CRC32.
                 hasChecksums = packet[^(ChecksumBytes + 1)] == 1;
                 yield return logEvent with { End = point };
                 continue;
@@ -121,7 +123,7 @@ internal static class LogReader
     }
 
     /// <summary>Finds the statements of one kind in a part of the log.</summary>
-    /// <param name="found">Gets each of them with its end.</param>
+    /// <param name="found">Receives each matching statement and its end position.</param>
     /// <returns>How far the log was read, which may be beyond <paramref name="to"/>.</returns>
     public static async Task<BinlogPosition> ScanAsync(
         Server server,
@@ -136,7 +138,7 @@ internal static class LogReader
             return from;
         }
 
-        await foreach (var logEvent in ReadAsync(server, from, null, 0, cancellation))
+        await foreach (var logEvent in ReadAsync(server, from, gtids: null, serverId: 0, cancellation))
         {
             if (logEvent.IsStatement && Statement.Read(logEvent) is { } statement && statement.Kind == kind)
             {
@@ -176,12 +178,12 @@ internal static class LogReader
     }
 
     private static async ValueTask<byte[]> ReadPacketAsync(
-        Packets packets, CancellationTokenSource silence, CancellationToken cancellation)
+        Packets packets, CancellationTokenSource idleTimeout, CancellationToken cancellation)
     {
         try
         {
-            silence.CancelAfter(MaxSilence);
-            return await packets.ReadAsync(silence.Token);
+            idleTimeout.CancelAfter(MaxSilence);
+            return await packets.ReadAsync(idleTimeout.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -189,7 +191,7 @@ internal static class LogReader
         }
         finally
         {
-            silence.CancelAfter(Timeout.Infinite);
+            idleTimeout.CancelAfter(Timeout.Infinite);
         }
     }
 
@@ -213,7 +215,7 @@ internal static class LogReader
     }
 
     /// <summary>
-    /// MySQL's compressed transaction: fields of type, length and value up to the type 0, and then the events.
+    /// Unpacks a compressed MySQL transaction. Its header is a list of type-length-value fields, terminated by type 0; the events follow.
     /// </summary>
     private static IEnumerable<LogEvent> UnpackTransaction(LogEvent payload)
     {

@@ -9,7 +9,7 @@ internal sealed class RowsEvent(LogEvent logEvent)
 
     public long TableId { get; } = new ByteReader(logEvent.Body).ReadLittleEndian(6);
 
-    /// <returns>c, u or d; null for an event without rows.</returns>
+    /// <returns>Debezium's operation code: c (create), u (update) or d (delete). Null if the event has no rows.</returns>
     public static string? FindOperation(EventType type) => type switch
     {
         EventType.WriteRows or EventType.WriteRowsV1 or EventType.CompressedWriteRows => "c",
@@ -21,7 +21,7 @@ internal sealed class RowsEvent(LogEvent logEvent)
 
     /// <summary>Reads and checks the event's header.</summary>
     /// <returns>A reader of the rows. An update has the old and the new row in turn.</returns>
-    /// <exception cref="MissedChangesException">The rows are not whole.</exception>
+    /// <exception cref="MissedChangesException">The event does not contain full row images.</exception>
     public ByteReader OpenRows(LoggedTable table)
     {
         if (logEvent.Type == EventType.PartialUpdateRows)

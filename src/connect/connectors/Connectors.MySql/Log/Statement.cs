@@ -20,11 +20,11 @@ internal enum StatementKind
     /// <summary>Creates, changes, renames or drops tables.</summary>
     Definition,
 
-    /// <summary>Changes rows, and is logged in place of them.</summary>
+    /// <summary>A data change that was logged as SQL text instead of as row events.</summary>
     Rows,
 }
 
-/// <summary>A statement in the log. It is read only as far as to tell what it does, and to which tables.</summary>
+/// <summary>An SQL statement from the binlog, parsed just enough to determine its kind and the tables it affects.</summary>
 internal sealed partial class Statement
 {
     private readonly string _text;
@@ -50,27 +50,27 @@ internal sealed partial class Statement
     public StatementKind Kind { get; }
 
     /// <summary>
-    /// The tables that it changes. A name of <c>*</c> stands for all of a database. For
-    /// <see cref="StatementKind.Rows"/>, all names that may be tables.
+    /// The tables that the statement changes. The name <c>*</c> means all tables of a database. For
+    /// <see cref="StatementKind.Rows"/>, the list has every identifier that could be a table name.
     /// </summary>
     public IReadOnlyList<TableName> Tables { get; }
 
-    /// <summary>Whether it may give the name of a table to other rows.</summary>
+    /// <summary>Whether the statement may rename or swap tables, so that a name refers to different rows afterwards.</summary>
     public bool Renames => Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
 
     public bool Creates =>
         Kind == StatementKind.Definition && GetWord(0) == "CREATE" && GetWord(SkipWords(1, "OR", "REPLACE")) == "TABLE";
 
-    /// <summary>Whether it creates its table only if there is none. MySQL logs it in both cases.</summary>
+    /// <summary>Whether this is CREATE TABLE IF NOT EXISTS. MySQL logs it even if the table already exists.</summary>
     public bool MayFindTable => Creates && GetWord(2) == "IF";
 
-    /// <summary>Whether the name of a column may be gone afterwards, or stand for another column.</summary>
+    /// <summary>Whether the statement may drop or rename a column.</summary>
     public bool ReplacesColumns => GetWord(0) == "ALTER" && HasAnyWord("DROP", "RENAME", "CHANGE");
 
     public bool Drops => Kind == StatementKind.Definition && GetWord(0) == "DROP" && GetWord(1) != "INDEX";
 
     /// <summary>
-    /// Whether a definition may remove, add or convert rows, or change their keys. The log has no rows for that.
+    /// Whether this is DDL that may remove, add or convert rows, or change their keys. Such changes produce no row events.
     /// </summary>
     public bool RewritesRows => Kind == StatementKind.Definition && GetWord(0) switch
     {
@@ -89,7 +89,7 @@ internal sealed partial class Statement
     /// </summary>
     public bool ReplacesRows => Kind == StatementKind.Rows || (Creates && HasQuery);
 
-    /// <summary>The id in a statement of an XA transaction. Servers write it in one form, after two words.</summary>
+    /// <summary>The transaction id of an XA statement. Servers log it in a canonical form, after two keywords such as XA COMMIT.</summary>
     public string Xid => _text.Split(' ', 3)[^1];
 
     public long Thread { get; private init; }
@@ -124,14 +124,14 @@ internal sealed partial class Statement
     }
 
     /// <summary>
-    /// Case is ignored, as some servers do. A name that is not UTF-8 may be any name outside of ASCII.
+    /// Whether the statement may affect the table. The comparison ignores case, as some servers do. A name that is not valid UTF-8 is assumed to match any non-ASCII name.
     /// </summary>
     public bool Touches(TableName table) =>
         Tables.Any(
             name => CanMatchName(name.Database, table.Database)
                 && (name.Name == "*" || CanMatchName(name.Name, table.Name)));
 
-    /// <summary>Whether any of its words may be the name of this table or routine.</summary>
+    /// <summary>Whether any identifier in the statement may refer to the given table or routine.</summary>
     public bool Mentions(TableName name) =>
         AllNames.Exists(
             written => CanMatchName(written.Database, name.Database) && CanMatchName(written.Name, name.Name));
@@ -198,6 +198,7 @@ internal sealed partial class Statement
                 [ReadTableName(SkipWords(1, "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO"))]),
             ("UPDATE" or "DELETE" or "LOAD" or "WITH" or "SELECT", _) => (StatementKind.Rows, AllNames),
             ("ANALYZE", not ("TABLE" or "TABLES" or "LOCAL" or "NO_WRITE_TO_BINLOG")) => (StatementKind.Rows, AllNames),
+            // ALTER TABLE [database.]name ENABLE KEYS or DISABLE KEYS does not change the definition.
             ("ALTER", "TABLE") when GetWord(_tokens.Count - 1) == "KEYS" && _tokens.Count <= nameIndex + 5 =>
                 (StatementKind.Other, []),
             // A second TABLE names the other side of an exchange or conversion of a partition.
@@ -259,6 +260,6 @@ internal sealed partial class Statement
     [GeneratedRegex(Common + """|(?<skip>'[^']*')|"(?>[^"]+|"")*"|\S""", RegexOptions.Singleline)]
     private static partial Regex TokensWithoutEscapes();
 
-    /// <param name="Word">The text in capitals; empty for a quoted name.</param>
+    /// <param name="Word">The text in upper case, for matching keywords. Empty for a quoted identifier.</param>
     private readonly record struct Token(string Text, string Word);
 }

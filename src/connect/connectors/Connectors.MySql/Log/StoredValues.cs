@@ -13,8 +13,8 @@ internal static class StoredValues
     private static ReadOnlySpan<byte> BytesOfDigits => [0, 1, 1, 2, 2, 3, 3, 4, 4, 4];
 
     /// <summary>
-    /// Groups of nine digits, big-endian, with the shorter groups at both ends. The first bit is set for positive
-    /// numbers, and negative ones have all bits inverted.
+    /// Reads a DECIMAL. It is stored in big-endian groups of nine digits, with a shorter group at each end. The first
+    /// bit is set for a positive number; a negative number has all bits inverted.
     /// </summary>
     public static string ReadDecimal(ByteReader reader, int precision, int scale)
     {
@@ -85,7 +85,7 @@ internal static class StoredValues
         return $"{year:0000}-{month:00}-{day:00} {FormatTime(time, digits)}";
     }
 
-    /// <summary>The seconds and their fraction are one number, from which half of its range is subtracted.</summary>
+    /// <summary>Reads a TIME. The time and its fraction are stored as one unsigned number, offset by half of its range.</summary>
     public static string ReadTime(ByteReader reader, int digits)
     {
         var fractionBytes = GetFractionBytes(digits);

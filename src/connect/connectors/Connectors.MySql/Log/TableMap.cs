@@ -2,12 +2,12 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>How a column is stored in the log.</summary>
 /// <param name="Kind">
-/// Texts and bytes are both <see cref="ColumnKind.Binary"/> here: only a character set tells them apart.
+/// String and binary columns are both <see cref="ColumnKind.Binary"/> here, because only the character set distinguishes them.
 /// </param>
 /// <param name="Size">
-/// The bytes of the value, or of its length; for decimals, times and bits as <see cref="Column.Length"/>.
+/// The size in bytes of a fixed-length value, or of a variable-length value's length prefix. For decimals, times and bits, the same as <see cref="Column.Length"/>.
 /// </param>
-/// <param name="Padded">The bytes of a CHAR or BINARY column, whose padding the log leaves out.</param>
+/// <param name="Padded">The full size in bytes of a CHAR or BINARY column. The binlog omits the padding.</param>
 internal sealed record StoredColumn(
     ColumnKind Kind, int Size = 0, int Scale = 0, int Padded = 0, bool IsCompressed = false)
 {
@@ -23,16 +23,16 @@ internal sealed class TableMap
 {
     private readonly Dictionary<byte, ReadOnlyMemory<byte>> _fields = [];
 
-    /// <param name="reader">Behind <see cref="ReadName"/>.</param>
+    /// <param name="reader">The event body, positioned after the part that <see cref="ReadName"/> reads.</param>
     public TableMap(TableName name, ByteReader reader)
     {
         var types = reader.ReadBytes(reader.ReadPackedInt()).ToArray();
         var details = new ByteReader(reader.ReadBytes(reader.ReadPackedInt()));
-        var optional = reader.ReadBytes((types.Length + 7) / 8).ToArray();
+        var nullableBitmap = reader.ReadBytes((types.Length + 7) / 8).ToArray();
         var columns = new StoredColumn[types.Length];
         for (var i = 0; i < types.Length; i++)
         {
-            var isOptional = (optional[i / 8] & (1 << (i % 8))) != 0;
+            var isOptional = (nullableBitmap[i / 8] & (1 << (i % 8))) != 0;
             columns[i] = ReadColumn(name, (WireType)types[i], details) with { IsOptional = isOptional };
         }
 
@@ -43,6 +43,7 @@ internal sealed class TableMap
         }
     }
 
+    /// <summary>The type codes of the event's optional metadata fields.</summary>
     private enum Part : byte
     {
         Signs = 1,
@@ -105,8 +106,8 @@ internal sealed class TableMap
     }
 
     /// <summary>
-    /// The table's definition, if <see cref="HasNames"/>. Each part lists only the columns of the types that it
-    /// concerns.
+    /// Builds the table's definition from the optional metadata; requires <see cref="HasNames"/>. Each metadata field
+    /// has entries only for the columns to whose type it applies.
     /// </summary>
     public async Task<TableDefinition> DefineAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
     {
@@ -203,20 +204,20 @@ internal sealed class TableMap
     }
 
     /// <summary>
-    /// Gives the collation of one column after the other. The server lists all, or the usual one and then pairs of
-    /// index and exception.
+    /// Creates a function that returns the next column's collation on each call. The server either lists a collation
+    /// for every column, or lists a default followed by (column index, collation) pairs for the exceptions.
     /// </summary>
     private Func<int> CreateCollationReader(Part defaultPart, Part perColumnPart)
     {
-        var all = OpenPart(perColumnPart);
+        var perColumn = OpenPart(perColumnPart);
         var next = 0;
-        if (ReadNumbers(defaultPart) is not [var common, .. var rest])
+        if (ReadNumbers(defaultPart) is not [var defaultCollation, .. var exceptionPairs])
         {
-            return () => (int)all.ReadPackedInt();
+            return () => (int)perColumn.ReadPackedInt();
         }
 
-        var exceptions = rest.Chunk(2).ToDictionary(pair => pair[0], pair => pair[1]);
-        return () => exceptions.GetValueOrDefault(next++, common);
+        var exceptions = exceptionPairs.Chunk(2).ToDictionary(pair => pair[0], pair => pair[1]);
+        return () => exceptions.GetValueOrDefault(next++, defaultCollation);
     }
 
     private static StoredColumn ReadColumn(TableName table, WireType type, ByteReader details) => type switch
@@ -270,8 +271,8 @@ internal sealed class TableMap
     }
 
     /// <summary>
-    /// ENUM, SET and CHAR share one type. The first byte tells them apart, and two of its bits extend the length,
-    /// inverted.
+    /// ENUM, SET and CHAR share one wire type. The first metadata byte holds the real type. Its bits 4 and 5 also hold
+    /// bits 8 and 9 of the length, inverted.
     /// </summary>
     private static StoredColumn ReadFixed(byte type, byte size)
     {

@@ -3,16 +3,16 @@ using System.Runtime.CompilerServices;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Moves the changes of XA transactions from their prepare, where the log has them, to their commit. Those of a
-/// rollback are left out.
+/// Delays the changes of an XA transaction until it commits, because the binlog records them when it is prepared. The
+/// changes of a transaction that is rolled back are dropped.
 /// </summary>
 /// <remarks>
-/// Offsets hold nothing of this. A prepare from before the offset is searched in the log when its commit arrives.
+/// Offsets do not record prepared transactions. If a transaction was prepared before the stored offset, the binlog is searched for it when its commit arrives.
 /// </remarks>
 internal sealed class XaTransactions(Server server, Session session)
 {
     /// <summary>
-    /// The changes of prepared transactions are kept up to this size in all. The others are read again at their commit.
+    /// The total buffer size for prepared transactions. A transaction that does not fit is reread from the binlog when it commits.
     /// </summary>
     private const int MaxBufferedBytes = 8 << 20;
 
@@ -64,12 +64,13 @@ internal sealed class XaTransactions(Server server, Session session)
     }
 
     /// <summary>
-    /// Reads the files, newest first. It notes all open transactions that it passes, so their commits need no search.
+    /// Searches the binlog files, newest first. Other prepared transactions found on the way are remembered, so their commits need no search.
     /// </summary>
     private async Task<Prepared> FindPrepareInLogAsync(
         string xid, BinlogPosition commit, CancellationToken cancellation)
     {
         var files = await session.QueryAsync("SHOW BINARY LOGS", cancellation);
+        // The first event of a binlog file is at position 4.
         var fileStarts = files.Select(row => new BinlogPosition(row[0]!, 4)).Where(start => start.IsBefore(commit));
         foreach (var start in fileStarts.Reverse())
         {
@@ -102,7 +103,7 @@ internal sealed class XaTransactions(Server server, Session session)
     {
         public BinlogPosition Start => start;
 
-        /// <summary>Null if they are too large to keep.</summary>
+        /// <summary>The transaction's events, or null if they did not fit in the buffer.</summary>
         public List<LogEvent>? Events { get; set; } = [];
 
         public long Bytes { get; set; }
