@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>The settings, by the names of Debezium's connectors and with their defaults.</summary>
+/// <summary>The connector's settings. Names and defaults match Debezium's connectors.</summary>
 internal static class MySqlConfig
 {
     public const string ServerId = "database.server.id";
@@ -19,7 +19,7 @@ internal static class MySqlConfig
     public const string Unsigned = "bigint.unsigned.handling.mode";
 
     /// <summary>
-    /// Debezium's settings that would change the records, and are refused unless they are empty or false.
+    /// Unsupported Debezium settings that would change the records. They are rejected unless they are empty or false.
     /// </summary>
     public static readonly string[] Missing =
         ["database.whitelist", "database.blacklist", "gtid.source.includes", "gtid.source.excludes", "include.query"];

@@ -12,7 +12,7 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 {
     private const int NoSuchTable = 942;
 
-    /// <summary>The scale of a NUMBER that declares none. Confluent's connector has the same.</summary>
+    /// <summary>The scale used for a NUMBER without a declared scale. Confluent's connector uses the same value.</summary>
     private const int FreeScale = 127;
 
     /// <summary>A FLOAT is a decimal number, but declares its precision in bits.</summary>
@@ -52,7 +52,7 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 
     public override bool StoresEmptyAsNull => true;
 
-    /// <remarks>Numbers travel as texts in both directions, because Oracle has 40 digits and .NET has 28.</remarks>
+    /// <remarks>Fixes the decimal separator. Numbers are read and written as strings, because Oracle supports 40 digits and .NET's decimal only 28.</remarks>
     public override IReadOnlyList<string> SessionSql => ["ALTER SESSION SET NLS_NUMERIC_CHARACTERS = '.,'"];
 
     public override string ClockSql => "SELECT SYSDATE FROM DUAL";
@@ -83,7 +83,7 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         ORDER BY c.COLUMN_ID
         """;
 
-    /// <remarks>TRUNCATE changes the number of the table's data.</remarks>
+    /// <remarks>Includes DATA_OBJECT_ID, which also changes when the table is truncated.</remarks>
     public override string TableIdSql =>
         "SELECT OBJECT_ID || '.' || DATA_OBJECT_ID FROM ALL_OBJECTS "
         + $"WHERE OWNER = {Owner} AND OBJECT_NAME = @name AND OBJECT_TYPE IN ('TABLE', 'VIEW')";
@@ -126,8 +126,8 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     };
 
     /// <remarks>
-    /// A primary key has at most 6398 bytes with the usual size of blocks, and a character counts as four. So three
-    /// texts fit.
+    /// With the default block size, a primary key is limited to 6398 bytes, and each character counts as four bytes.
+    /// String keys are sized so that a primary key can have three of them.
     /// </remarks>
     public override string? ColumnFor(ColumnType type, bool isKey) => type.Kind switch
     {
@@ -150,12 +150,12 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     {
         ColumnKind.Decimal => $"TO_CHAR({column}, 'TM9')",
 
-        // The provider would need the rules of the value's time zone.
+        // Convert to UTC on the server, because the provider would otherwise need the rules of the value's time zone.
         ColumnKind.Moment => $"SYS_EXTRACT_UTC({column})",
         _ => type.Name.StartsWith("interval", StringComparison.Ordinal) ? $"TO_CHAR({column})" : column,
     };
 
-    /// <remarks>Otherwise a LONG arrives empty or cut, and each LOB costs a round trip.</remarks>
+    /// <remarks>A fetch size of -1 fetches whole values. Otherwise a LONG is empty or truncated, and each LOB needs an extra round trip.</remarks>
     public override void PrepareReading(DbCommand command)
     {
         var oracle = (OracleCommand)command;

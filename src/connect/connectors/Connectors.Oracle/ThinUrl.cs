@@ -7,7 +7,7 @@ namespace Milena.Connectors.Oracle;
 /// A URL of Oracle's Java driver: <c>jdbc:oracle:thin:user/password@address</c>, where user and password may be left
 /// out.
 /// </summary>
-/// <param name="DataSource">The address as the provider takes it.</param>
+/// <param name="DataSource">The address in the format that Oracle's .NET provider expects.</param>
 internal sealed partial record ThinUrl(string DataSource, string? User, string? Password)
 {
     /// <param name="text">What follows <c>jdbc:oracle:</c>.</param>
@@ -42,11 +42,13 @@ internal sealed partial record ThinUrl(string DataSource, string? User, string? 
         return address.StartsWith("//", StringComparison.Ordinal) ? address[2..] : address;
     }
 
+    /// <summary>Matches the whole URL: driver type, optional user/password (the password may be quoted), and @address.</summary>
     [GeneratedRegex(
         """^(thin|oci|oci8):((?<user>[^/@]*)/("(?<password>[^"]*)"|(?<password>[^@]*)))?@(?<address>[^@]*[^@\s][^@]*)\z""",
         RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Whole();
 
+    /// <summary>Matches an address of the form host:port:SID.</summary>
     [GeneratedRegex(
         @"^(//)?(?<host>[\w.-]+|\[[0-9A-Fa-f:.]+\]):(?<port>[0-9]+):(?<sid>[\w$#]+)\z", RegexOptions.ExplicitCapture)]
     private static partial Regex WithSid();

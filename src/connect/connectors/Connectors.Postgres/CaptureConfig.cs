@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>The settings, by the names of Debezium's connector and with its defaults.</summary>
+/// <summary>The connector's settings. Names and defaults match Debezium's connector.</summary>
 internal static class CaptureConfig
 {
     public const string Database = "database.dbname";

@@ -1,7 +1,7 @@
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Brings each change of a PostgreSQL database's rows into topics, in the order in which transactions were committed.
+/// Captures a PostgreSQL database's row changes and writes them to topics, in commit order.
 /// </summary>
 [Plugin("io.debezium.connector.postgresql.PostgresConnector")]
 public sealed class PostgresConnector() : ChangeConnector(CaptureConfig.Definition())

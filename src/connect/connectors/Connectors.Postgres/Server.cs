@@ -11,8 +11,9 @@ namespace Milena.Connectors.Postgres;
 internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
 {
     /// <summary>
-    /// The session options. Timeouts are off, as in pg_dump: those set for applications would abort every long
-    /// snapshot, while the slot holds the log. Compiling a query of the catalog would take much longer than running it.
+    /// The session options. Timeouts are disabled, as in pg_dump: timeouts meant for applications would abort every long
+    /// snapshot while the slot keeps retaining WAL. JIT is disabled because compiling a catalog query takes much longer
+    /// than running it.
     /// </summary>
     private const string Options = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0 "
         + "-c DateStyle=ISO -c IntervalStyle=iso_8601 -c TimeZone=UTC -c bytea_output=hex -c extra_float_digits=3 -c lc_monetary=C -c jit=off";
@@ -38,6 +39,7 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
         TcpKeepAlive = true,
     }.ConnectionString;
 
+    /// <summary>The host, port and database, for messages.</summary>
     public string Where { get; } =
         $"{config.GetString(ChangeConfig.Host)}:{config.GetInt(ChangeConfig.Port)}/{config.GetString(CaptureConfig.Database)}";
 
@@ -101,12 +103,12 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
     }
 
     /// <summary>
-    /// Whether an error is temporary. That includes 55006: the slot of a broken connection stays in use until the
-    /// server notices.
+    /// Whether an error is temporary. That includes "object in use" (55006), because the slot of a broken connection
+    /// stays active until the server detects the disconnect.
     /// </summary>
     public static bool IsTransient(Exception error) => error switch
     {
-        // The functions that list a publication open each table, and fail at one that is dropped just then.
+        // Listing a publication opens each of its tables, and fails if one of them is dropped concurrently.
         PostgresException { SqlState: PostgresErrorCodes.InternalError, Routine: "relation_open" } => true,
         PostgresException rejected =>
             rejected.IsTransient

@@ -1,6 +1,6 @@
 namespace Milena.Connectors.S3;
 
-/// <summary>Writes records into the objects of S3, or of a store that speaks its protocol.</summary>
+/// <summary>Writes records to objects in Amazon S3 or in an S3-compatible store.</summary>
 [Plugin("io.confluent.connect.s3.S3SinkConnector")]
 [Plugin("io.confluent.connect.s3.S3Connector")]
 public sealed class S3SinkConnector() : BucketSinkConnector(new S3Kind());

@@ -1,10 +1,10 @@
 namespace Milena.Connectors.S3;
 
-/// <summary>When the open objects of a partition are complete.</summary>
-/// <param name="Records">The number of records in all open objects together.</param>
-/// <param name="Interval">The longest time from the first record to a later one.</param>
-/// <param name="Schedule">The period of completions by the clock, counted from midnight.</param>
-/// <param name="EndsWithFolder">Whether a record for another folder completes them.</param>
+/// <summary>The rotation rules, which determine when a partition's open objects are closed and uploaded.</summary>
+/// <param name="Records">The maximum total number of records in the open objects.</param>
+/// <param name="Interval">The maximum time span between the first record and a later record.</param>
+/// <param name="Schedule">The period of scheduled rotations by the wall clock, counted from midnight.</param>
+/// <param name="EndsWithFolder">Whether a record that belongs in a different folder triggers a rotation.</param>
 /// <param name="Objects">The maximum number of open objects.</param>
 internal sealed record CompletionRules(
     int Records, TimeSpan Interval, TimeSpan Schedule, TimeZoneInfo Zone, bool EndsWithFolder, int Objects)

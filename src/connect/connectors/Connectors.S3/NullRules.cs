@@ -12,7 +12,7 @@ internal sealed class NullRules(ConfigValues config)
     private readonly bool _reports = config.GetBoolean(SinkConfig.ReportNulls)
         && "all".Equals(config.Settings.GetValueOrDefault("errors.tolerance"), StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Whether their keys are written.</summary>
+    /// <summary>Whether the keys of tombstones are written.</summary>
     public bool AreWritten => _behaviour == "write";
 
     public string Folder { get; } = config.GetString(SinkConfig.TombstoneFolder);

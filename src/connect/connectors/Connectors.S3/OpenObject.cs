@@ -3,7 +3,7 @@ using Milena.Connectors.S3.Iceberg;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>An object that is not complete, with the objects for keys and headers that belong to it.</summary>
+/// <summary>An object that is still collecting records, together with its companion objects for keys and headers.</summary>
 /// <param name="name">The name without suffix and extension.</param>
 internal sealed class OpenObject(
     string name, string topic, Schema? schema, IReadOnlyList<ObjectPart> parts, StagingArea area) : IDisposable
@@ -14,7 +14,7 @@ internal sealed class OpenObject(
     /// <summary>The topic of its records, after the transforms.</summary>
     public string Topic => topic;
 
-    /// <summary>The stored object with the values.</summary>
+    /// <summary>The uploaded object that contains the values. Null until it has been uploaded.</summary>
     public DataFile? File { get; private set; }
 
     /// <summary>The schema of the values.</summary>
@@ -72,9 +72,9 @@ internal sealed class OpenObject(
 
     /// <summary>Uploads the object and its companions. Those that are already stored are skipped.</summary>
     /// <remarks>
-    /// The values come last, or the keys of tombstones, so that a reader who finds them also finds their companions.
+    /// The main object (the values, or the keys for tombstones) is uploaded last, so that a reader who finds it also finds its companions.
     /// </remarks>
-    /// <param name="mayBeLeft">Whether an earlier try may have left parts in the store.</param>
+    /// <param name="mayBeLeft">Whether an earlier attempt may have left an incomplete multipart upload.</param>
     public async Task StoreAsync(ObjectStore store, ObjectTags? tags, bool mayBeLeft, CancellationToken cancellation)
     {
         foreach (var part in _parts.Where(part => !part.IsStored).Reverse())

@@ -28,11 +28,12 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     private bool _isCompleting;
 
     /// <summary>
-    /// Stored objects with the names of the open ones have the same records, and then lost ones, so they must stay.
+    /// Whether the open objects end at a fork: a point where this cluster took the partition over from a lost cluster. A stored
+    /// object with the same name contains the same records followed by lost ones, so it must not be overwritten.
     /// </summary>
     private bool _endsAtFork;
 
-    /// <summary>An earlier task, or an earlier try, may have sent parts of the next objects.</summary>
+    /// <summary>Whether an earlier task or attempt may have left incomplete multipart uploads for the next objects.</summary>
     private bool _mayHaveOrphanedParts = true;
 
     /// <summary>The offset from which records must be read again after a crash; null if all are in the store.</summary>
@@ -106,7 +107,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
         return recordShift != firstShift;
     }
 
-    /// <returns>Null for a record that is not written.</returns>
+    /// <returns>The record's folder and time, or null if the record is skipped or rejected.</returns>
     private async ValueTask<Place?> FindPlaceAsync(
         SinkRecord record, DateTimeOffset now, CancellationToken cancellation)
     {
@@ -135,7 +136,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     }
 
     /// <summary>
-    /// These rotations follow the wall clock. If it is set back, they end the objects instead of waiting for it.
+    /// Whether a wall-clock rotation is due. If the clock was set back, the objects rotate instead of waiting for it to catch up.
     /// </summary>
     private bool IsTimeUp(DateTimeOffset now)
     {

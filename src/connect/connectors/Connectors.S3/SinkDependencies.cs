@@ -32,7 +32,7 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     public ObjectStore Store { get; } = new(config, kind, context.Logger);
 
     /// <summary>
-    /// Whether the same records always make the same objects, because the time of writing has no part in it.
+    /// Whether the same records always produce the same objects. This holds if neither folders nor rotation depend on the wall clock.
     /// </summary>
     public bool IsRepeatable
     {
@@ -49,8 +49,8 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     public IcebergTables? Tables => field ??= IcebergTables.From(context, config, Store.Bucket);
 
     /// <summary>
-    /// The name of an object that starts with this record. An object of a table must never be replaced, so no other
-    /// gets its name.
+    /// The name of an object that starts with this record. An Iceberg data file must never be overwritten, so its name
+    /// gets a unique suffix.
     /// </summary>
     public string GetObjectName(SinkRecord record, string folder)
     {
@@ -86,8 +86,9 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     }
 
     /// <summary>
-    /// An object that the clock ends may be shorter than the one of its name from before a fork, which may have the
-    /// only copy of lost records. So such objects are all numbered as after the last fork.
+    /// Chooses the offset for an object's name. At a fork, this cluster took over from a lost cluster that may have had further records; an object
+    /// stored before the fork may hold the only copy of those records. With wall-clock rotation, a rewritten object of
+    /// the same name could be shorter. To avoid overwriting, such objects always use the last fork's offset shift.
     /// </summary>
     private long GetOffsetForName(SinkRecord record)
     {
@@ -100,8 +101,8 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     }
 
     /// <summary>
-    /// A table lists its objects by addresses. Readers end these at # and ?, and one object that they miss fails every
-    /// query.
+    /// Escapes a folder name, because an Iceberg table refers to its objects by URI. Readers cut a URI off at # or ?,
+    /// and a single object that cannot be found fails every query.
     /// </summary>
     private static string EscapeForAddress(string folder) => folder.Replace("#", "%23", StringComparison.Ordinal)
         .Replace("?", "%3F", StringComparison.Ordinal).Replace("\\", "%5C", StringComparison.Ordinal);

@@ -25,7 +25,7 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
 
     public byte ReadByte() => ReadBytes(1).Span[0];
 
-    /// <summary>A little-endian number without a sign. Eight bytes may fill the sign bit.</summary>
+    /// <summary>Reads an unsigned little-endian integer. An 8-byte value above the range of long becomes negative.</summary>
     public long ReadLittleEndian(int length)
     {
         var span = ReadBytes(length);
@@ -57,7 +57,7 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
         return value;
     }
 
-    /// <summary>A number whose first byte tells its length; -1 for SQL's NULL.</summary>
+    /// <summary>Reads a length-encoded integer, whose first byte determines its size. Returns -1 for SQL NULL.</summary>
     public long ReadPackedInt() => ReadByte() switch
     {
         251 => -1,

@@ -5,8 +5,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Whether connections use TLS, and which certificates count. The modes have the names of both of Debezium's
-/// connectors.
+/// The TLS settings: whether connections use TLS, and which certificates are trusted. The mode names of both
+/// Debezium's MySQL connector and its MariaDB connector are accepted.
 /// </summary>
 internal sealed class Encryption
 {
@@ -16,7 +16,7 @@ internal sealed class Encryption
         var mode = config.GetString(MySqlConfig.SslMode).ToLowerInvariant();
         IsWanted = mode is not ("disabled" or "disable");
         IsRequired = IsWanted && mode != "preferred";
-        var tolerated = mode switch
+        var toleratedErrors = mode switch
         {
             "verify_identity" or "verify-full" => SslPolicyErrors.None,
             "verify_ca" or "verify-ca" => SslPolicyErrors.RemoteCertificateNameMismatch,
@@ -25,7 +25,7 @@ internal sealed class Encryption
         Options = new SslClientAuthenticationOptions
         {
             TargetHost = config.GetString(ChangeConfig.Host),
-            RemoteCertificateValidationCallback = (_, _, _, errors) => (errors & ~tolerated) == SslPolicyErrors.None,
+            RemoteCertificateValidationCallback = (_, _, _, errors) => (errors & ~toleratedErrors) == SslPolicyErrors.None,
         };
         if (LoadCertificates(config, MySqlConfig.TrustStore, MySqlConfig.TrustSecret) is { } roots)
         {
@@ -52,7 +52,7 @@ internal sealed class Encryption
 
     public SslClientAuthenticationOptions Options { get; }
 
-    private static X509Certificate2Collection? LoadCertificates(ConfigValues config, string setting, string secret)
+    private static X509Certificate2Collection? LoadCertificates(ConfigValues config, string setting, string passwordSetting)
     {
         if (config.Find(setting) is not { Length: > 0 } path)
         {
@@ -65,7 +65,7 @@ internal sealed class Encryption
             certificates.ImportFromPemFile(path);
             return certificates.Count > 0
                 ? certificates
-                : X509CertificateLoader.LoadPkcs12CollectionFromFile(path, config.Find(secret));
+                : X509CertificateLoader.LoadPkcs12CollectionFromFile(path, config.Find(passwordSetting));
         }
         catch (Exception e) when (e is CryptographicException or IOException or UnauthorizedAccessException)
         {

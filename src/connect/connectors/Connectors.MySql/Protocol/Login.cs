@@ -5,7 +5,7 @@ using System.Text;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// The handshake of a connection: TLS, and the password by <c>mysql_native_password</c> or
+/// Performs the connection handshake: negotiates TLS, and authenticates with <c>mysql_native_password</c> or
 /// <c>caching_sha2_password</c>.
 /// </summary>
 internal sealed class Login(string user, string password, Encryption encryption)
@@ -14,7 +14,7 @@ internal sealed class Login(string user, string password, Encryption encryption)
     private const string Sha2 = "caching_sha2_password";
 
     /// <summary>
-    /// Long passwords, protocol 4.1, transactions, responses with a length, and plug-ins for logins. No local files.
+    /// CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_TRANSACTIONS, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH. CLIENT_LOCAL_FILES is not set.
     /// </summary>
     private const int Capabilities = 0x1 | 0x200 | 0x2000 | 0x8000 | 0x80000;
     private const int Tls = 0x800;
@@ -51,9 +51,9 @@ internal sealed class Login(string user, string password, Encryption encryption)
             await packets.EncryptAsync(encryption.Options, cancellation);
         }
 
-        var proof = ScramblePassword(plugin, nonce);
+        var authResponse = ScramblePassword(plugin, nonce);
         byte[] handshake =
-            [.. head, .. EncodeNullTerminated(user), (byte)proof.Length, .. proof, .. EncodeNullTerminated(plugin)];
+            [.. head, .. EncodeNullTerminated(user), (byte)authResponse.Length, .. authResponse, .. EncodeNullTerminated(plugin)];
         await packets.SendAsync(handshake, cancellation);
         await CompleteAuthenticationAsync(packets, nonce, cancellation);
     }
@@ -97,7 +97,7 @@ internal sealed class Login(string user, string password, Encryption encryption)
                     await packets.SendAsync(ScramblePassword(plugin, nonce), cancellation);
                     break;
                 case [MoreData, FastAuthSuccess]:
-                    // The server's cache knows the password. Its result follows.
+                    // The server verified the password against its cache. The final result is in the next packet.
                     break;
                 case [MoreData, FullAuthRequired] when packets.IsEncrypted:
                     await packets.SendAsync(EncodeNullTerminated(password), cancellation);

@@ -3,8 +3,8 @@ using System.Net.Security;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// The packets of one connection: three bytes of length, a sequence number, and the payload. A full packet is continued
-/// by the next.
+/// Reads and writes the packets of one connection. Each packet has a 3-byte length, a sequence number and a payload.
+/// If a packet has the maximum length, its payload continues in the next packet.
 /// </summary>
 internal sealed class Packets(Stream stream) : IAsyncDisposable
 {

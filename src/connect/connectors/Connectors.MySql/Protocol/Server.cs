@@ -5,12 +5,12 @@ using Milena.Platform;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Opens connections to the server, with a session that writes values in the same way on every server.
+/// Opens connections, and configures each session so that values are formatted the same way on every server.
 /// </summary>
 internal sealed class Server(ConfigValues config)
 {
     /// <summary>
-    /// A day for the server's writes, because a paused connector does not read. A year for idle connections.
+    /// The server's write timeout is raised to a day, because a paused connector does not read. The idle timeout is raised to a year.
     /// </summary>
     private const string SessionSetupSql = "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = '', autocommit = 1, sql_select_limit = 18446744073709551615, "
         + "net_write_timeout = 86400, wait_timeout = 31536000";
@@ -32,7 +32,7 @@ internal sealed class Server(ConfigValues config)
         var socket = SocketOptions.CreateWithoutDelay();
         try
         {
-            // A snapshot's query may be silent for long, so only TCP can tell that the server is gone.
+            // A snapshot query may send nothing for a long time, so only TCP keep-alive can detect a dead server.
             socket.TryEnableKeepAlive();
             socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 60);
             socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);

@@ -4,7 +4,7 @@ using System.Text;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// A connection that has logged in. It runs one statement at a time, and is of no use after a cancelled one.
+/// An authenticated connection. It runs one statement at a time, and cannot be reused after a statement is cancelled.
 /// </summary>
 internal sealed class Session(Packets packets) : IAsyncDisposable
 {
@@ -15,7 +15,7 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
 
     public static string Quote(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
-    /// <summary>A string as hexadecimal digits, which no SQL mode reads in another way.</summary>
+    /// <summary>Formats a string as a hexadecimal literal, which has the same meaning in every SQL mode.</summary>
     public static string FormatLiteral(string text) =>
         $"_utf8mb4 x'{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}'";
 

@@ -4,8 +4,8 @@ using System.Text;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Decodes the texts of the log, which are in the character sets of their columns. Unicode and latin1 are decoded here.
-/// The server decodes the others, because its tables differ from those of .NET in single letters.
+/// Decodes binlog strings, which use their column's character set. Unicode and latin1 are decoded locally. Other
+/// character sets are decoded by the server, because its mappings differ from .NET's for a few characters.
 /// </summary>
 internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, string> byCollation)
 {
@@ -52,7 +52,7 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
             $"CONVERT(CONVERT(x'{hex}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
     }
 
-    /// <summary>An address as MariaDB abbreviates it.</summary>
+    /// <summary>Formats an IPv6 address on the server, so that it is abbreviated exactly as in MariaDB's query results.</summary>
     public Task<string> DecodeInet6Async(byte[] bytes, CancellationToken cancellation) =>
         EvaluateOnServerAsync($"CAST(x'{Convert.ToHexString(bytes)}' AS INET6)", cancellation);
 

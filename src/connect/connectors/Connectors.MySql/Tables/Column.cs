@@ -1,8 +1,8 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// The types of columns. Those up to <see cref="Year"/> have a sign in the log, and those from <see cref="Binary"/> on
-/// have a length.
+/// The column types. Their order matters: the types up to <see cref="Year"/> have a signedness flag in the binlog, and
+/// values of the types from <see cref="Binary"/> on have a length prefix.
 /// </summary>
 internal enum ColumnKind
 {
@@ -60,18 +60,18 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
     public IReadOnlyList<string> Labels { get; init; } = [];
 
     /// <summary>
-    /// Whether a question mark in a label may stand for another letter: the server's catalog cannot show letters of
-    /// four bytes.
+    /// Whether a question mark in an ENUM or SET label may be a replaced character. The server's catalog shows
+    /// four-byte characters as question marks.
     /// </summary>
     public bool HasAmbiguousLabels { get; init; }
 
     /// <summary>A constant default, in the same text form as the values of rows.</summary>
     public string? Default { get; init; }
 
-    /// <summary>Whether its values are handed on as hexadecimal digits.</summary>
+    /// <summary>Whether the column's values are passed around as hexadecimal strings.</summary>
     public bool IsBytes => Kind is ColumnKind.Bit or ColumnKind.Binary or >= ColumnKind.Vector;
 
-    /// <summary>Whether values that are stored in this way can be of this column.</summary>
+    /// <summary>Whether this column definition is compatible with the given binlog storage format.</summary>
     public bool CanBeStoredAs(StoredColumn stored) => Kind switch
     {
         ColumnKind.Decimal => (Kind, Length, Scale) == (stored.Kind, stored.Size, stored.Scale),
@@ -86,8 +86,8 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
     };
 
     /// <summary>
-    /// Whether a value is no day of the calendar. Depending on its SQL mode, the server keeps a month or day 0, or a 30
-    /// February.
+    /// Whether a value is an invalid date. Depending on its SQL mode, the server accepts a zero month or day, or a date
+    /// such as 30 February.
     /// </summary>
     public bool IsInvalidDate(string text)
     {
@@ -121,7 +121,7 @@ internal sealed record TableDefinition(IReadOnlyList<Column> Columns, IReadOnlyL
     public int MaxHiddenColumns { get; init; }
 
     /// <summary>
-    /// Whether an index has the rows in the order of the key's whole values. Known only from the catalog.
+    /// Whether an index sorts the rows by their full key values. Set only if the definition comes from the catalog.
     /// </summary>
     public bool IsKeyOrdered { get; init; }
 }

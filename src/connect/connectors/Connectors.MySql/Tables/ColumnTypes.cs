@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// The schemas that Debezium gives to MySQL's types. Values come as the server writes them, and bytes as hexadecimal
-/// digits.
+/// Maps MySQL's types to the same schemas as Debezium. Input values are in the server's text format, except that
+/// binary values are hexadecimal strings.
 /// </summary>
 internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnings) : CommonTypes(settings)
 {
@@ -44,7 +44,7 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
         bool IsInvalid(string date)
         {
             var isInvalid = column.IsInvalidDate(date);
-            // The date that is all zeros is MySQL's way to write "none", so nothing is lost with it.
+            // The all-zero date means "no date" in MySQL, so replacing it loses nothing and needs no warning.
             if (isInvalid && !date.StartsWith("0000-00-00", StringComparison.Ordinal))
             {
                 warnings.WarnOfInvalidDate($"{table}.{column.Name}", date[..10]);
@@ -135,7 +135,7 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
     }
 
     /// <summary>
-    /// The id of the reference system, and then the well-known binary form, which the server keeps little-endian.
+    /// Reads a geometry value: the spatial reference id (SRID), followed by little-endian well-known binary (WKB).
     /// </summary>
     private static Struct ReadShape(Schema schema, string text)
     {

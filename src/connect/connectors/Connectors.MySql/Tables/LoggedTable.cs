@@ -4,7 +4,7 @@ namespace Milena.Connectors.MySql;
 
 /// <summary>Reads the rows of one table from the log.</summary>
 /// <param name="columns">
-/// One for each of <paramref name="stored"/>, without those at the end that the server has added for itself.
+/// The definition of each column in <paramref name="stored"/>, except for the server's hidden columns at the end.
 /// </param>
 internal sealed class LoggedTable(
     TableName name,
@@ -19,7 +19,7 @@ internal sealed class LoggedTable(
 
     public int Width => stored.Count;
 
-    /// <summary>A row with all columns: a bit for each that is null, and then the other values.</summary>
+    /// <summary>Reads a full row image: a null bitmap, followed by the non-null values.</summary>
     public async ValueTask<string?[]> ReadAsync(ByteReader reader, CancellationToken cancellation)
     {
         var nulls = reader.ReadBytes((Width + 7) / 8);
@@ -50,8 +50,8 @@ internal sealed class LoggedTable(
         return values;
     }
 
-    private static Column CreateHiddenColumn(StoredColumn form) =>
-        new("", form.Kind, IsOptional: true) { Scale = form.Scale };
+    private static Column CreateHiddenColumn(StoredColumn storedColumn) =>
+        new("", storedColumn.Kind, IsOptional: true) { Scale = storedColumn.Scale };
 
     private string ReadFixedSizeValue(ByteReader reader, int size, Column column) => column.Kind switch
     {
@@ -74,9 +74,9 @@ internal sealed class LoggedTable(
     };
 
     private async ValueTask<string> DecodeAsync(
-        ReadOnlyMemory<byte> bytes, StoredColumn form, Column column, CancellationToken cancellation)
+        ReadOnlyMemory<byte> bytes, StoredColumn storedColumn, Column column, CancellationToken cancellation)
     {
-        if (form.IsCompressed)
+        if (storedColumn.IsCompressed)
         {
             bytes = LogEvent.Inflate(bytes, isColumn: true);
         }
@@ -88,10 +88,10 @@ internal sealed class LoggedTable(
             ColumnKind.Uuid => new Guid(RestorePadding(), bigEndian: true).ToString(),
             ColumnKind.Inet4 => string.Join('.', RestorePadding()),
             ColumnKind.Inet6 => await sets.DecodeInet6Async(RestorePadding(), cancellation),
-            _ => Convert.ToHexString(bytes.Span).PadRight(2 * form.Padded, '0'),
+            _ => Convert.ToHexString(bytes.Span).PadRight(2 * storedColumn.Padded, '0'),
         };
 
-        byte[] RestorePadding() => [.. bytes.Span, .. new byte[form.Padded - bytes.Length]];
+        byte[] RestorePadding() => [.. bytes.Span, .. new byte[storedColumn.Padded - bytes.Length]];
     }
 
     private static string FormatYear(byte year) => year == 0 ? "0" : $"{1900 + year}";

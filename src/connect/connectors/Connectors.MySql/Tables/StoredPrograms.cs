@@ -1,11 +1,11 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Follows a statement that was logged in place of its rows through the server's views, triggers and routines.
+/// Determines which tables a statement may change through views, triggers and routines. This is needed when the binlog has the statement instead of its rows.
 /// </summary>
 /// <remarks>
-/// Any name in a definition counts as a table that is changed. The catalog hides triggers from users without the right
-/// TRIGGER.
+/// Every name in a program's body is assumed to be a changed table. The catalog hides triggers from users who lack the
+/// TRIGGER privilege.
 /// </remarks>
 internal sealed class StoredPrograms(Session session)
 {
@@ -17,12 +17,12 @@ internal sealed class StoredPrograms(Session session)
 
     private List<Program>? _programs;
 
-    /// <summary>Call it when a statement may have changed a definition.</summary>
+    /// <summary>Clears the cache. Call this when a statement may have changed a view, trigger or routine.</summary>
     public void Invalidate() => _programs = null;
 
     /// <returns>
-    /// What the statement reaches: one of the tables, or a definition that the user may not see. Null if it reaches
-    /// neither.
+    /// A description of the first given table that the statement may change, or of an invoked program whose body the
+    /// user cannot see. Null if there is neither.
     /// </returns>
     public async Task<string?> FindReachedAsync(
         Statement statement, IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
@@ -76,6 +76,6 @@ internal sealed class StoredPrograms(Session session)
         return programs;
     }
 
-    /// <param name="Name">For a trigger, that of its table.</param>
+    /// <param name="Name">The name of the view or routine. For a trigger, the name of its table.</param>
     private sealed record Program(string Kind, TableName Name, Statement? Body);
 }

@@ -3,13 +3,13 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Asks the server for its tables as they are now.</summary>
+/// <summary>Reads the current table definitions from the server's catalog.</summary>
 internal sealed partial class TableCatalog(Session session, MySqlSettings settings, bool isMariaDb)
 {
-    /// <summary>The tables that the lists let through, and on which the user has a right.</summary>
+    /// <summary>Lists the tables that match the include and exclude lists, and on which the user has any privilege.</summary>
     public async Task<List<TableName>> ListAsync(CancellationToken cancellation)
     {
-        // MariaDB would create each table of its catalog to learn its type.
+        // Exclude information_schema: MariaDB would materialize each of its tables just to determine the table type.
         var rows = await session.QueryAsync(
             "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES "
             + "WHERE TABLE_SCHEMA <> 'information_schema' AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') ORDER BY 1, 2",
@@ -18,8 +18,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
     }
 
     /// <summary>
-    /// Waits for the table's lock: a statement that changes the table is in the log a moment before the catalog shows
-    /// its effect.
+    /// Waits for running DDL on the table by acquiring its metadata lock. DDL appears in the binlog shortly before the
+    /// catalog reflects it.
     /// </summary>
     /// <returns>False if there is no such table, or the user may not read it.</returns>
     public async Task<bool> WaitForAsync(TableName table, CancellationToken cancellation)
@@ -98,7 +98,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         }
         catch (ServerException e) when (e.Code is ServerException.TableDenied)
         {
-            // The user may read only some columns, so the rule is unknown.
+            // The user may read only some columns and cannot see the foreign key's rule. Assume that it cascades.
             return true;
         }
     }
@@ -117,8 +117,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         var isSorted =
             keyParts.TrueForAll(part => part.Direction == keyParts[0].Direction && !part.IsPrefix && !part.IsHash);
 
-        // MariaDB's index pads a CHAR with blanks, also where its comparisons do not. The two disagree on whether 'a'
-        // sorts before 'a\t'.
+        // With a NO PAD collation, MariaDB pads CHAR values with spaces in the index but not in comparisons. The index
+        // and the comparisons then disagree on whether 'a' sorts before 'a\t'.
         var hasUnpaddedChar = keyRows.Exists(
             row => row.DataType == "char" && row.Collation?.Contains("_nopad_", StringComparison.Ordinal) == true);
         var columns = rows.ConvertAll(row => CreateColumn(table, row));
@@ -166,7 +166,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         return column with { Default = defaultValue };
     }
 
-    /// <summary>MariaDB writes a default as SQL does. MySQL writes the bare value, and marks expressions.</summary>
+    /// <summary>Parses a constant default. MariaDB reports it as an SQL literal; MySQL reports the unquoted value, and flags expressions in EXTRA.</summary>
     private string? ParseDefault(Column column, string written, string extra) => column.Kind switch
     {
         ColumnKind.DateTime or ColumnKind.Timestamp
@@ -209,6 +209,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         _ => Enum.TryParse<ColumnKind>(type, ignoreCase: true, out var kind) ? kind : null,
     };
 
+    /// <summary>Matches a single-quoted SQL string.</summary>
     [GeneratedRegex(@"'(?:[^'\\]|''|\\.)*'", RegexOptions.Singleline)]
     private static partial Regex Quoted();
 

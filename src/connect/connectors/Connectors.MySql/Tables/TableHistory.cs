@@ -1,9 +1,9 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>
-/// Knows which columns a table had at a place in the log. The log says so itself with <c>binlog_row_metadata=FULL</c>.
-/// Otherwise the server's catalog is used, but only if no statement has changed the table between that place and the
-/// moment at which the catalog was read.
+/// Determines which columns a table had at a binlog position. With <c>binlog_row_metadata=FULL</c>, the binlog contains
+/// that information. Otherwise the server's catalog is used, but only if no DDL changed the table between that position
+/// and the time when the catalog was read.
 /// </summary>
 internal sealed class TableHistory(
     Server server, Session session, ServerState state, MySqlSettings settings, CharacterSets sets, ColumnTypes types)
@@ -17,19 +17,19 @@ internal sealed class TableHistory(
     /// <summary>Each table's definition in the catalog, and the end of the log right after it was read.</summary>
     private readonly Dictionary<TableName, (TableDefinition? Definition, BinlogPosition AsOf)> _catalogDefinitions = [];
 
-    /// <summary>The last description of each table. The log repeats it with each statement.</summary>
+    /// <summary>Caches each table's last table map event, which the binlog repeats for every statement.</summary>
     private readonly Dictionary<TableName, (byte[] Map, LoggedTable Table)> _lastTableMaps = [];
 
     /// <summary>
-    /// The statements that change tables, from the rows that are being read up to <see cref="_scannedUpTo"/>.
+    /// The DDL statements between the current read position and <see cref="_scannedUpTo"/>.
     /// </summary>
     private readonly List<(BinlogPosition End, Statement Statement)> _ddlAhead = [];
     private BinlogPosition? _scannedUpTo;
 
-    /// <summary>The tables that are read.</summary>
+    /// <summary>The names of the captured tables.</summary>
     public IReadOnlyCollection<TableName> Names => _names;
 
-    /// <summary>Reads the catalog early, so that later changes of tables do not hide their present columns.</summary>
+    /// <summary>Reads the catalog up front, so that the current columns are still known if a table is altered later.</summary>
     public async Task LoadAsync(CancellationToken cancellation)
     {
         _names.UnionWith(await _catalog.ListAsync(cancellation));
@@ -47,8 +47,8 @@ internal sealed class TableHistory(
         await RefreshAsync([.. _names.Where(statement.Touches)], cancellation);
     }
 
-    /// <param name="map">The event, behind the table's id and flags.</param>
-    /// <returns>Null for a table that is not read.</returns>
+    /// <param name="map">The body of a table map event, positioned after the table id and the flags.</param>
+    /// <returns>Null if the table is not captured.</returns>
     public async ValueTask<LoggedTable?> FindAsync(ByteReader map, BinlogPosition at, CancellationToken cancellation)
     {
         var name = TableMap.ReadName(map);
@@ -65,22 +65,22 @@ internal sealed class TableHistory(
         var bytes = map.Rest.ToArray();
         var logged = new TableMap(name, map);
         _names.Add(name);
-        if (!_catalogDefinitions.TryGetValue(name, out var known))
+        if (!_catalogDefinitions.TryGetValue(name, out var catalogEntry))
         {
-            known = await ReadCatalogDefinitionAsync(name, cancellation);
-            _catalogDefinitions[name] = known;
+            catalogEntry = await ReadCatalogDefinitionAsync(name, cancellation);
+            _catalogDefinitions[name] = catalogEntry;
         }
 
         TableDefinition definition;
         if (logged.HasNames)
         {
             var loggedDefinition = await logged.DefineAsync(sets, state.IsMariaDb, cancellation);
-            definition = CompleteFromCatalog(loggedDefinition, logged, known.Definition);
+            definition = CompleteFromCatalog(loggedDefinition, logged, catalogEntry.Definition);
         }
         else
         {
             definition = await VerifyCatalogDefinitionAsync(
-                name, logged, known.Definition, at, known.AsOf, cancellation);
+                name, logged, catalogEntry.Definition, at, catalogEntry.AsOf, cancellation);
         }
 
         var captured = types.Capture(name, definition, settings.SourceSchema);

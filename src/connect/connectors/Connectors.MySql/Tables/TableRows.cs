@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Queries the rows of a table, with the values that the log would give.</summary>
+/// <summary>Queries a table's rows, formatting the values exactly like those decoded from the binlog.</summary>
 internal static class TableRows
 {
     /// <summary>Starts a transaction that sees one state of all tables.</summary>
@@ -34,12 +34,12 @@ internal static class TableRows
 
     private static string BuildSelectExpression(Column column) => (column.Kind, Session.Quote(column.Name)) switch
     {
-        // The server would round a FLOAT to six digits, and a DOUBLE(M,D) to D. It writes the result of a product in
-        // full.
+        // The server would round a FLOAT to six digits, and a DOUBLE(M,D) to D decimals. Multiplying by 1e0 makes it
+        // return the full precision.
         (ColumnKind.Float or ColumnKind.Double, var name) => $"{name} * 1e0",
-        // A YEAR(2) has its century in the log. The function gives 1900 for the year 0.
+        // The binlog stores a YEAR(2) with its century, so select the full year. YEAR() returns 1900 for the zero year.
         (ColumnKind.Year, var name) when column.Length == 2 => $"IF(YEAR({name}) = 1900, 0, YEAR({name}))",
-        // A sum has no zeros in front, as ZEROFILL would add. Keys of chunks and of changes are compared as texts.
+        // Adding 0 removes ZEROFILL's leading zeros. This matters because snapshot and binlog keys are compared as strings.
         (var kind, var name) when column.IsUnsigned || kind == ColumnKind.Year => $"{name} + 0",
         (_, var name) => name,
     };

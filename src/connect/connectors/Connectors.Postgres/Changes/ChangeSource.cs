@@ -22,7 +22,7 @@ internal sealed class ChangeSource(
     private ChangeStream? _stream;
 
     /// <summary>
-    /// Where changes continue after a repeated snapshot; null to continue directly after the snapshot.
+    /// The earlier position from which changes are replayed after a repeated snapshot, or null to stream from the snapshot's position.
     /// </summary>
     private Position? _replayFrom;
 
@@ -43,7 +43,7 @@ internal sealed class ChangeSource(
     /// <summary>Whether the server sends changes.</summary>
     public bool IsConnected => _replication is not null;
 
-    /// <summary>Whether changes are read. Never in a preview, which must leave nothing behind on the server.</summary>
+    /// <summary>Whether changes are streamed. A preview never streams, because it must not leave a slot or publication on the server.</summary>
     private bool HasChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
 
     private bool IsBeginning => _position is null or { IsComplete: false };
@@ -93,8 +93,8 @@ internal sealed class ChangeSource(
 
         _replication = await server.OpenReplicationAsync(cancellation);
         _stream = new ChangeStream(server, settings, _catalog, _envelope, context, progress, _removed, _position!);
-        using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var watching = _unread.WatchAsync(reading.Token);
+        using var watchCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var watchTask = _unread.WatchAsync(watchCancellation.Token);
         try
         {
             await foreach (var record in _stream.ReadAsync(_replication, cancellation))
@@ -104,11 +104,12 @@ internal sealed class ChangeSource(
         }
         finally
         {
-            await reading.CancelAsync();
-            await watching;
+            await watchCancellation.CancelAsync();
+            await watchTask;
         }
     }
 
+    /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
         if (_replication is not { LastReceivedLsn: var received })
@@ -137,7 +138,7 @@ internal sealed class ChangeSource(
     public ConnectException Explain(Exception error) => server.Explain(error, IsConnected);
 
     /// <summary>
-    /// Notes that an offset with this position is stored, so the server may discard its log before it.
+    /// Records that the worker has stored this position, so the server may discard the WAL before it.
     /// </summary>
     public void OnOffsetStored(Position stored) => _confirmedLsn = Math.Max(_confirmedLsn, stored.Commit);
 
@@ -175,11 +176,11 @@ internal sealed class ChangeSource(
         var end = await Slots.FindEndOfLogAsync(connection, cancellation);
         if (!HasChanges)
         {
-            await _unread.ReportAsync(connection, null, cancellation);
+            await _unread.ReportAsync(connection, publication: null, cancellation);
             if (IsBeginning)
             {
                 _position = new Position(end, end, IsSnapshot: true, IsComplete: false);
-                await Snapshot.BeginAsync(connection, null, cancellation);
+                await Snapshot.BeginAsync(connection, exported: null, cancellation);
                 return true;
             }
 
@@ -201,21 +202,21 @@ internal sealed class ChangeSource(
             await AdoptNewerStoredOffsetAsync(current, cancellation);
         }
 
-        var missed = IsBeginning ? null : FindGap(slot, _position!, end);
-        if (missed is not null && settings.Snapshot is not ("when_needed" or "always") && !settings.DropsSlot)
+        var gapReason = IsBeginning ? null : FindGap(slot, _position!, end);
+        if (gapReason is not null && settings.Snapshot is not ("when_needed" or "always") && !settings.DropsSlot)
         {
             throw new ConnectException(
-                $"Changes are missed: {missed}. {ChangeConfig.Snapshot}=when_needed reads all rows again; so does a connector whose "
+                $"Changes are missed: {gapReason}. {ChangeConfig.Snapshot}=when_needed reads all rows again; so does a connector whose "
                 + "offsets were deleted.");
         }
 
         // Debezium's slot may be ahead of its offset. There is nothing to read in between, so skip to the slot.
-        if (missed is null && !IsBeginning)
+        if (gapReason is null && !IsBeginning)
         {
             _position = _position!.Advance(slot!.Confirmed) with { LeadsSlot = true };
         }
 
-        var startsOver = IsBeginning || missed is not null;
+        var startsOver = IsBeginning || gapReason is not null;
         var needsSnapshot = settings.Snapshot switch
         {
             "no_data" or "never" => false,
@@ -223,7 +224,7 @@ internal sealed class ChangeSource(
             _ => startsOver,
         };
         _slotStartLsn = slot?.Confirmed ?? 0;
-        if (missed is not null)
+        if (gapReason is not null)
         {
             // Forget the confirmed position of a log that is gone: the new log may be at a lower position.
             _confirmedLsn = 0;
@@ -239,25 +240,25 @@ internal sealed class ChangeSource(
         {
             await CreateSlotAsync(connection, needsSnapshot, cancellation);
         }
-        else if (needsSnapshot || _position is null || missed is not null)
+        else if (needsSnapshot || _position is null || gapReason is not null)
         {
             // Replay the changes since the earlier position after the snapshot, so that rows deleted meanwhile are also
             // deleted in the topics.
             _replayFrom = startsOver ? null : _position;
-            _isRepeated = missed is null;
+            _isRepeated = gapReason is null;
             var start = _replayFrom?.Commit ?? slot.Confirmed;
             _position = new Position(start, start, IsSnapshot: needsSnapshot, IsComplete: !needsSnapshot);
             if (needsSnapshot)
             {
                 await Snapshot.WaitForWritersAsync(connection, context, cancellation);
-                await Snapshot.BeginAsync(connection, null, cancellation);
+                await Snapshot.BeginAsync(connection, exported: null, cancellation);
             }
         }
 
         return needsSnapshot;
     }
 
-    /// <summary>An earlier run, on a node cut off from the others, may have continued since this run started.</summary>
+    /// <summary>Rereads the stored offset. An earlier instance of this task, on a partitioned node, may have advanced it since this one started.</summary>
     private async Task AdoptNewerStoredOffsetAsync(Position current, CancellationToken cancellation)
     {
         if (await context.FindOffsetAsync(Partition, cancellation) is not { Count: > 0 } offset)

@@ -7,7 +7,7 @@ using NpgsqlTypes;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Turns what the server sends of its log into records.</summary>
+/// <summary>Converts the server's logical replication messages to records.</summary>
 /// <param name="from">
 /// Where to continue. If that is inside a transaction, the server sends its earlier changes again, and they are
 /// skipped.
@@ -39,8 +39,8 @@ internal sealed class ChangeStream(
     public bool IsWithinChange { get; private set; }
 
     /// <summary>
-    /// Advances the position over log for which the server sent nothing, so that the server need not keep it. Safe to
-    /// call while <see cref="ReadAsync"/> waits for the server.
+    /// Advances the position past WAL that produced no messages, so that the server can discard that WAL. Safe to call
+    /// while <see cref="ReadAsync"/> waits for the server.
     /// </summary>
     /// <param name="received">The server's position, read before this call.</param>
     /// <returns>The position; null within a transaction.</returns>
@@ -73,9 +73,9 @@ internal sealed class ChangeStream(
             notes,
             delivered: () => Math.Max(Position.Commit, (ulong)connection.LastReceivedLsn));
         await using var incremental = new IncrementalSnapshot(settings, envelope, context, progress, chunks);
-        var stored = progress.Current;
+        var storedProgress = progress.Current;
         await incremental.StartAsync(cancellation);
-        if (progress.Current != stored)
+        if (progress.Current != storedProgress)
         {
             yield return SourceRecord.OfOffset(envelope.Partition, Position.ToOffset());
         }
@@ -109,8 +109,8 @@ internal sealed class ChangeStream(
                     break;
                 case RelationMessage relation:
                     _tables[relation.RelationId] = await catalog.DescribeAsync(relation, cancellation);
-                    // The changes that follow miss the topic of the listed name, which the table may have again before
-                    // the next listing.
+                    // While a table is renamed, its changes do not reach the topic of its listed name. Restart its
+                    // snapshot now, because the next listing would not notice a table that was renamed back.
                     if (chunks.FindRenamed(relation) is [_, ..] renamed)
                     {
                         renamed.ForEach(incremental.Restart);
@@ -136,8 +136,8 @@ internal sealed class ChangeStream(
                         incremental.Apply(change.Table, change.Before, change.After);
                     }
 
-                    // The records of a known change are made and dropped, so that the later ones have their right
-                    // places in the transaction.
+                    // Build the records even if the change was already delivered, so that later records get the
+                    // correct sequence numbers within the transaction.
                     var records = CreateRecords(changes, new Origin("false", xid, next.Lsn, Position.Commit, timeUs));
                     if (isDelivered)
                     {
@@ -158,8 +158,8 @@ internal sealed class ChangeStream(
 
             if (!_isWithinTransaction && incremental.IsDue)
             {
-                // Hold the position as a transaction does: a row must not bring an offset before one that the slot has
-                // confirmed.
+                // Freeze the position, as during a transaction. Otherwise a snapshot row could carry an offset older
+                // than one that was already confirmed to the slot.
                 SetWithinTransaction(true);
                 await foreach (var record in incremental.ContinueAsync(Position.ToOffset(), cancellation))
                 {
@@ -230,7 +230,7 @@ internal sealed class ChangeStream(
         return records;
     }
 
-    /// <returns>Null for a table or a change that is left out.</returns>
+    /// <returns>Null if the table is not captured or the operation is skipped.</returns>
     private CapturedTable? FindCapturedTable(RelationMessage relation, string operation) =>
         settings.Skips(operation) ? null : _tables.GetValueOrDefault(relation.RelationId);
 }

@@ -4,8 +4,8 @@ using Npgsql.Replication.PgOutput.Messages;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>PostgreSQL's side of incremental snapshots.</summary>
-/// <param name="delivered">Up to where the changes were delivered. Called between transactions.</param>
+/// <summary>Lists PostgreSQL tables and reads their chunks for incremental snapshots.</summary>
+/// <param name="delivered">Returns the LSN up to which changes have been delivered. Called between transactions.</param>
 internal sealed class ChunkSource(
     Server server,
     CaptureSettings settings,
@@ -27,12 +27,13 @@ internal sealed class ChunkSource(
 
     private readonly Lock _lock = new();
 
-    /// <summary>The transactions that were delivered, and that no query has seen as ended yet.</summary>
+    /// <summary>The ids of transactions that were delivered, but are not yet known to be visible to queries.</summary>
     private readonly List<uint> _commits = [];
 
     /// <summary>
-    /// For each table, the next transaction when it was first listed. Earlier ones must end before it is read: they may
-    /// have written to it before it was published, or have been delivered by an earlier run.
+    /// For each table, the server's next transaction id when the table was first listed. All older transactions must
+    /// end before the table is read, because they may have written to it before it was published, or may have been
+    /// delivered by an earlier run.
     /// </summary>
     private volatile Dictionary<string, long> _barriers = [];
 
@@ -70,8 +71,8 @@ internal sealed class ChunkSource(
             var tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
             if (!tables.TrueForAll(table => _barriers.ContainsKey(GetBarrierKey(table))))
             {
-                // A table that is published during the query is listed without its entry. With that id it would be read
-                // twice.
+                // List again. A table that was published during the query lacks its publication entry in its id. That
+                // id would change in the next listing, and the table would be read twice.
                 tables = await StoredTable.ListAsync(connection, settings, settings.Publication, cancellation);
             }
 
@@ -112,8 +113,8 @@ internal sealed class ChunkSource(
     public async Task<Func<bool>> FindHighWatermarkAsync(CancellationToken cancellation)
     {
         _connection ??= await server.OpenAsync(cancellation);
-        // The server sends only what it has flushed. A row of an asynchronous commit may therefore come just before its
-        // change.
+        // Use the flush position, because the server streams only flushed WAL. With asynchronous commit, a snapshot row
+        // may therefore be delivered shortly before the change that wrote it.
         await using var command = new NpgsqlCommand(
             "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END",
             _connection);
@@ -122,7 +123,7 @@ internal sealed class ChunkSource(
     }
 
     public Struct SourceOf(CapturedTable table) =>
-        new Origin(IncrementalSnapshot.Mark, null, delivered(), null, Envelope.NowUs)
+        new Origin(IncrementalSnapshot.Mark, Transaction: null, delivered(), Commit: null, Envelope.NowUs)
             .ToSource(envelope, settings.Database, table);
 
     public async ValueTask DisposeAsync()
@@ -201,7 +202,7 @@ internal sealed class ChunkSource(
         }
     }
 
-    /// <summary>Whether the names still belong to the tables that were listed.</summary>
+    /// <summary>Whether the table's name still resolves to the table that was listed.</summary>
     private static async Task<bool> IsSameTableAsync(
         NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {

@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Says in the status which tables have a key that their changes cannot rely on.</summary>
+/// <summary>Reports in the connector's status the tables whose keys do not reliably identify a changed row.</summary>
 internal sealed class KeyNotes(IPluginContext context)
 {
     private const string Subject = "keys";

@@ -4,16 +4,16 @@ using Npgsql.Replication.PgOutput.Messages;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Reads the large values that the server has left out of a row with a new key. No earlier record of that key has them.
+/// Queries the unchanged TOAST values that the server omitted from a row whose key is new. Consumers cannot take these values from an earlier record, because none exists for that key.
 /// </summary>
 /// <remarks>
-/// The table may be ahead of the changes. If it has other values by now, the changes that wrote them follow.
+/// The query may see newer values than the change being processed. In that case, the changes that wrote them come later in the stream.
 /// </remarks>
 internal sealed class LargeValues(Server server, IPluginContext context) : IAsyncDisposable
 {
     /// <summary>
-    /// About ten seconds. The wait has an end, because a commit may be waiting for this connector as its synchronous
-    /// standby.
+    /// Limits the wait for a commit's visibility to about ten seconds. A limit is needed because the commit may itself
+    /// be waiting for this connector as a synchronous standby.
     /// </summary>
     private const int VisibilityTries = 1000;
 
@@ -21,7 +21,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     private bool _isVisible;
 
     /// <summary>
-    /// Fills in <paramref name="values"/>. What cannot be read stays unavailable, and the status says so.
+    /// Fills in the omitted entries of <paramref name="values"/>. Values that cannot be read stay unavailable, and are reported in the status.
     /// </summary>
     public async Task CompleteAsync(
         RelationMessage relation,
@@ -60,7 +60,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
     }
 
-    /// <summary>Call it at the end of each transaction.</summary>
+    /// <summary>Closes the connection. Call this at the end of each transaction; the instance stays usable.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_connection is { } connection)
@@ -70,7 +70,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
         }
     }
 
-    /// <returns>Why values stay unavailable, if they do although the row may still exist.</returns>
+    /// <returns>The reason why some values could not be read. Null if all were read, or if the row no longer exists.</returns>
     private static async Task<string?> ReadMissingValuesAsync(
         NpgsqlConnection connection,
         RelationMessage relation,

@@ -3,21 +3,21 @@ using System.Globalization;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// How far the database's log was read. Stored offsets have Debezium's form, so that each connector can continue where
-/// the other stopped.
+/// How far the write-ahead log has been read. Offsets are stored in Debezium's format, so this connector and Debezium
+/// can each resume from the other's offsets.
 /// </summary>
 /// <param name="Commit">The end of the last transaction that was read in full. The server starts there.</param>
 /// <param name="Lsn">The log position of the last change.</param>
 /// <param name="Transaction">The transaction of that change.</param>
 /// <param name="Count">
-/// How many changes of that transaction were read; null where an offset of Debezium does not say.
+/// How many changes of that transaction were read. Null in offsets that Debezium wrote.
 /// </param>
 /// <param name="TimeUs">When it was committed, in microseconds since 1970.</param>
 /// <param name="IsSnapshot">Whether the record is a row of a snapshot.</param>
 /// <param name="IsComplete">Whether no more snapshot rows follow.</param>
 /// <param name="LeadsSlot">
-/// Whether a commit is confirmed to the slot only after its offset is stored. If the slot is ahead nevertheless,
-/// another reader has moved it. Debezium does not promise that.
+/// Whether the offset's writer always stores an offset before confirming it to the slot. If so, a slot that is ahead of
+/// the offset must have been advanced by another reader. Debezium gives no such guarantee.
 /// </param>
 internal sealed record Position(
     ulong Commit,
@@ -75,8 +75,8 @@ internal sealed record Position(
     }
 
     /// <summary>
-    /// Advances to <paramref name="lsn"/>, up to which no transaction to be read ends. The progress in an unfinished
-    /// transaction is kept.
+    /// Advances to <paramref name="lsn"/>. The caller guarantees that no unread transaction commits before that LSN.
+    /// The progress within a partly read transaction is preserved.
     /// </summary>
     public Position Advance(ulong lsn)
     {

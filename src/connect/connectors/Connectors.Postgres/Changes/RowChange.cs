@@ -3,9 +3,10 @@ using Npgsql.Replication.PgOutput.Messages;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>A change of a row, or a table that was emptied, as the server has sent it.</summary>
+/// <summary>An insert, update, delete or truncate, as received from the server.</summary>
 /// <param name="Before">The old row, or only its key; null if the server has sent neither.</param>
-/// <param name="IsBeforeWhole">Whether that is the whole old row of an update.</param>
+/// <param name="IsBeforeWhole">Whether <paramref name="Before"/> is the complete old row of an update.</param>
+/// <param name="Operation">Debezium's operation code: c (create), u (update), d (delete) or t (truncate).</param>
 internal sealed record RowChange(
     RelationMessage Relation,
     CapturedTable Table,
@@ -15,7 +16,7 @@ internal sealed record RowChange(
     bool IsBeforeWhole = false)
 {
     /// <summary>
-    /// An insert may lack large values too: a row filter turns an update into one when the row enters the filter.
+    /// Whether the row has a new key and the server omitted unchanged TOAST values. This can also happen for an insert, because an update is sent as an insert when the row starts to match a row filter.
     /// </summary>
     public bool LacksValuesOfNewKey
     {
@@ -35,7 +36,7 @@ internal sealed record RowChange(
         }
     }
 
-    /// <param name="find">The table for an operation; null if that is left out.</param>
+    /// <param name="find">Returns the captured table for a relation and an operation, or null to skip the change.</param>
     public static async ValueTask<IReadOnlyList<RowChange>> ReadAsync(
         PgOutputReplicationMessage message,
         Func<RelationMessage, string, CapturedTable?> find,
@@ -84,7 +85,7 @@ internal sealed record RowChange(
         }
     }
 
-    /// <param name="offset">From before the change.</param>
+    /// <param name="offset">The source offset before this change.</param>
     public IReadOnlyList<SourceRecord> ToRecords(
         TransactionRecords transaction, Struct source, IReadOnlyDictionary<string, object?> offset) =>
         Operation switch

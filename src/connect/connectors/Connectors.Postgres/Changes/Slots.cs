@@ -4,9 +4,9 @@ using NpgsqlTypes;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>A replication slot.</summary>
-/// <param name="Confirmed">How far its reader has come: the server sends nothing from before.</param>
+/// <param name="Confirmed">The LSN that the slot's reader has confirmed. The server sends no earlier changes.</param>
 /// <param name="IsLost">Whether the server has removed a part of its log that the slot needs.</param>
-/// <param name="IsActive">Whether it has a reader.</param>
+/// <param name="IsActive">Whether a reader is connected to the slot.</param>
 internal sealed record Slot(ulong Confirmed, bool IsLost, bool IsActive);
 
 /// <summary>Manages the replication slot and the publication.</summary>
@@ -22,7 +22,7 @@ internal static class Slots
         JOIN pg_catalog.pg_publication p ON p.oid = r.prpubid JOIN pg_catalog.pg_class c ON c.oid = r.prrelid JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE p.pubname = $1
         """;
 
-    /// <returns>Null where there is none.</returns>
+    /// <returns>The slot, or null if it does not exist.</returns>
     /// <exception cref="ConnectException">The slot belongs to another plug-in or database.</exception>
     public static async Task<Slot?> FindAsync(NpgsqlConnection connection, string name, CancellationToken cancellation)
     {
@@ -117,7 +117,7 @@ internal static class Slots
                 await RunAsync(connection, $"CREATE PUBLICATION {publication}{options}", cancellation);
                 break;
             case "filtered":
-                var tables = (await catalog.ListAsync(connection, null, cancellation)).ToHashSet();
+                var tables = (await catalog.ListAsync(connection, publication: null, cancellation)).ToHashSet();
                 if (tables.Count == 0)
                 {
                     throw new ConnectException(

@@ -5,9 +5,10 @@ namespace Milena.Connectors.Postgres;
 
 /// <summary>Reads a consistent snapshot of the existing rows.</summary>
 /// <remarks>
-/// A snapshot does not protect against DDL: a table that was rewritten or emptied since looks empty to it. Locks on all
-/// tables would hold up migrations, and the queries behind those, for the whole snapshot. So each table is locked only
-/// for its turn, and one that was altered by then is left to an incremental snapshot.
+/// Snapshot isolation does not protect against DDL: a table that is rewritten or truncated after the snapshot began
+/// appears empty. Locking all tables would block migrations, and the queries queued behind them, for the whole
+/// snapshot. Therefore each table is locked only while it is read. A table that was altered before then is read later
+/// by an incremental snapshot.
 /// </remarks>
 internal sealed class Snapshot(
     Server server,
@@ -19,7 +20,7 @@ internal sealed class Snapshot(
 {
     private const string Subject = "snapshot";
 
-    /// <summary>The names, files and columns of two tables.</summary>
+    /// <summary>Returns one string with the names, data files and columns of a table and of the partition that stores its rows.</summary>
     private const string DefinitionSql = $"""
         SELECT string_agg(concat_ws(' ', n.nspname, c.relname, c.relfilenode, a.attname, {TableCatalog.Signature}), ',' ORDER BY c.oid, a.attnum)
         FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid
@@ -41,14 +42,14 @@ internal sealed class Snapshot(
     }
 
     /// <summary>
-    /// Waits as the creation of a slot does. A running transaction may have written to a table before that was
-    /// published.
+    /// Waits for all running write transactions to end, as slot creation does. Such a transaction may have written to a
+    /// table before the table was published.
     /// </summary>
     public static async Task WaitForWritersAsync(
         NpgsqlConnection connection, IPluginContext context, CancellationToken cancellation)
     {
-        var next = (await Visibility.ReadAsync(connection, cancellation)).Next;
-        while (await Visibility.ReadAsync(connection, cancellation) is { Oldest: var oldest } && oldest < next)
+        var nextTransactionId = (await Visibility.ReadAsync(connection, cancellation)).Next;
+        while (await Visibility.ReadAsync(connection, cancellation) is { Oldest: var oldest } && oldest < nextTransactionId)
         {
             context.ReportStatus(
                 Subject,
@@ -57,12 +58,12 @@ internal sealed class Snapshot(
         }
     }
 
-    /// <summary>Finds the tables to read, and notes them in the progress.</summary>
-    /// <param name="connection">In the transaction of <see cref="BeginAsync"/>.</param>
-    /// <param name="publication">Null for the tables of the database, if no changes follow.</param>
+    /// <summary>Finds the tables to read, and records them in the snapshot progress.</summary>
+    /// <param name="connection">The connection on which <see cref="BeginAsync"/> started the transaction.</param>
+    /// <param name="publication">Null to list all tables of the database, as in snapshot-only mode.</param>
     /// <param name="isRepeated">
-    /// Whether the changes since an earlier run's offset follow. They would overwrite rows that DDL has brought since,
-    /// so tables that are new or rewritten are left to an incremental snapshot.
+    /// Whether the changes since an earlier offset are replayed after the snapshot. The replay would overwrite rows that
+    /// later DDL produced, so new or rewritten tables are read by an incremental snapshot instead.
     /// </param>
     public async Task<List<StoredTable>> ListAsync(
         NpgsqlConnection connection, string? publication, bool isRepeated, CancellationToken cancellation)
@@ -78,8 +79,8 @@ internal sealed class Snapshot(
         return tables;
     }
 
-    /// <param name="hasChanges">Whether changes follow, and with them incremental snapshots.</param>
-    /// <param name="position">Where the changes continue.</param>
+    /// <param name="hasChanges">Whether streaming follows the snapshot. Incremental snapshots run only then.</param>
+    /// <param name="position">The position at which streaming starts.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
         NpgsqlConnection connection, List<StoredTable> tables, bool hasChanges, Position position,
         [EnumeratorCancellation] CancellationToken cancellation)
@@ -88,7 +89,7 @@ internal sealed class Snapshot(
         await foreach (var row in SnapshotRow.MarkAsync(
             ReadTablesAsync(connection, tables, hasChanges, cancellation), cancellation))
         {
-            var origin = new Origin(row.Mark, transaction, position.Lsn, null, Envelope.NowUs);
+            var origin = new Origin(row.Mark, transaction, position.Lsn, Commit: null, Envelope.NowUs);
             var key = row.Table.KeyOf(row.Values);
             var after = row.Table.RowOf(row.Values);
             var source = origin.ToSource(envelope, settings.Database, row.Table);
@@ -111,18 +112,18 @@ internal sealed class Snapshot(
         bool hasChanges,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        // Rows without a key are locked from the start, because a later read would repeat rows that have also come as
-        // changes.
+        // Lock tables without a key up front. If such a table were altered and had to be read later, that read would
+        // duplicate rows that were already streamed as changes.
         foreach (var table in tables.Where(table => hasChanges && table.KeyOrder is null))
         {
             await TryLockAsync(connection, table, cancellation);
         }
 
         await Slots.RunAsync(connection, "SAVEPOINT turn", cancellation);
-        await using var current = await server.OpenAsync(cancellation);
+        await using var liveConnection = await server.OpenAsync(cancellation);
         // This connection is idle while a table is read, which may take hours.
         await Slots.RunAsync(
-            current,
+            liveConnection,
             "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout'",
             cancellation);
         (uint Oid, CapturedTable Table, List<Column> Columns)? described = null;
@@ -130,9 +131,9 @@ internal sealed class Snapshot(
         {
             context.ReportStatus(Subject, $"Reads the rows of {table}, table {index + 1} of {tables.Count}.");
             var isLocked = await TryLockAsync(connection, table, cancellation);
-            if (isLocked && await HasSameDefinitionAsync(connection, current, table, cancellation))
+            if (isLocked && await HasSameDefinitionAsync(connection, liveConnection, table, cancellation))
             {
-                // Partitions share a description, so that the marks of first and last rows take them for one table.
+                // Reuse one description for all partitions of a table, so that the first-row and last-row markers treat them as a single table.
                 if (described?.Oid != table.Oid)
                 {
                     var (captured, columns) = await catalog.DescribeAsync(connection, table, cancellation);
@@ -150,7 +151,7 @@ internal sealed class Snapshot(
             else if (!hasChanges)
             {
                 await ReleaseTableLockAsync(connection, cancellation);
-                await foreach (var row in ReadAlteredTableAsync(current, table, cancellation))
+                await foreach (var row in ReadAlteredTableAsync(liveConnection, table, cancellation))
                 {
                     yield return row;
                 }
@@ -171,7 +172,7 @@ internal sealed class Snapshot(
     {
         await Slots.RunAsync(
             connection, "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL row_security = off", cancellation);
-        foreach (var table in await StoredTable.ListAsync(connection, settings, null, cancellation))
+        foreach (var table in await StoredTable.ListAsync(connection, settings, publication: null, cancellation))
         {
             var isSame = (table.Oid, table.StorageOid) == (altered.Oid, altered.StorageOid);
             var isSuccessor = (table.Schema, table.Name, table.From) == (altered.Schema, altered.Name, altered.From);
@@ -208,7 +209,7 @@ internal sealed class Snapshot(
         }
     }
 
-    /// <summary>Releases the lock of the table whose turn it was.</summary>
+    /// <summary>Releases the current table's lock by rolling back to the savepoint that precedes it.</summary>
     private static Task ReleaseTableLockAsync(NpgsqlConnection connection, CancellationToken cancellation) =>
         Slots.RunAsync(connection, "ROLLBACK TO turn", cancellation);
 

@@ -3,7 +3,7 @@ using Npgsql;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Says which tables of the settings are not read. The server gives no sign when a table leaves the publication.
+/// Reports configured tables that are not being captured. It polls, because the server sends no notification when a table leaves the publication.
 /// </summary>
 internal sealed class UnreadTables(Server server, CaptureSettings settings, IPluginContext context)
 {
@@ -43,26 +43,26 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
         }
     }
 
-    /// <param name="publication">Null where no changes are read.</param>
+    /// <param name="publication">Null in snapshot-only mode.</param>
     public async Task ReportAsync(NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
         _keys.Report(
             await StoredTable.ListAsync(connection, settings, publication, cancellation),
             hasChanges: publication is not null);
         var tables = await _catalog.ListAsync(connection, publication, cancellation);
-        var unused = settings.FindUnused(tables);
+        var unmatchedPatterns = settings.FindUnused(tables);
         var isFailure = false;
-        if (publication is not null && (unused.Count > 0 || tables.Count == 0))
+        if (publication is not null && (unmatchedPatterns.Count > 0 || tables.Count == 0))
         {
-            // A name for a table that is still to be created is no failure while other tables are read.
-            var existing = await _catalog.ListAsync(connection, null, cancellation);
+            // A configured table that does not exist yet is not a failure, as long as other tables are captured.
+            var existing = await _catalog.ListAsync(connection, publication: null, cancellation);
             if (tables.Count == 0)
             {
-                isFailure = unused.Count > 0 || existing.Count > 0;
+                isFailure = unmatchedPatterns.Count > 0 || existing.Count > 0;
             }
             else
             {
-                isFailure = unused.Except(settings.FindUnused(existing)).Any();
+                isFailure = unmatchedPatterns.Except(settings.FindUnused(existing)).Any();
             }
         }
 
@@ -71,9 +71,9 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
             ? $" ALTER PUBLICATION {publication} ADD TABLE adds one; its changes until then are not read."
             : "";
         string? message = null;
-        if (unused.Count > 0)
+        if (unmatchedPatterns.Count > 0)
         {
-            message = $"Nothing is read for {string.Join(", ", unused)}: {place} has no such table.{fix}";
+            message = $"Nothing is read for {string.Join(", ", unmatchedPatterns)}: {place} has no such table.{fix}";
         }
         else if (isFailure)
         {

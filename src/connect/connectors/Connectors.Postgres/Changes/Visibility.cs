@@ -3,16 +3,16 @@ using Npgsql;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// Which transactions have ended for queries. A commit is in the log before that, for long if it waits for a
-/// synchronous standby.
+/// Describes which transactions are visible to queries. A commit appears in the WAL before it becomes visible, and the
+/// delay can be long if the commit waits for a synchronous standby.
 /// </summary>
-/// <param name="Oldest">All transactions before this one have ended.</param>
-/// <param name="End">None from this one on has ended.</param>
+/// <param name="Oldest">The snapshot's xmin: all transactions with lower ids have ended.</param>
+/// <param name="End">The snapshot's xmax: no transaction with this or a higher id has ended.</param>
 /// <param name="Next">The next transaction that writes gets this id.</param>
 internal sealed record Visibility(long Oldest, long End, long Next, long[] Running)
 {
     /// <summary>
-    /// The age of an id is its distance from the next one. That finds the next id without taking it, also on a standby.
+    /// age() returns an id's distance from the next id. Adding it to xmax yields the next id without allocating one, and works on a standby.
     /// </summary>
     private const string Query = """
         SELECT txid_snapshot_xmin(s), txid_snapshot_xmax(s), txid_snapshot_xmax(s) + age((txid_snapshot_xmax(s) % 4294967296)::text::xid),
@@ -22,7 +22,7 @@ internal sealed record Visibility(long Oldest, long End, long Next, long[] Runni
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <param name="transaction">As the log has it: the low 32 bits.</param>
+    /// <param name="transaction">The low 32 bits of the transaction id, as the WAL records it.</param>
     public bool HasEnded(uint transaction)
     {
         // Transaction ids wrap around, so the sign of their difference gives the order.
@@ -39,7 +39,7 @@ internal sealed record Visibility(long Oldest, long End, long Next, long[] Runni
             reader.GetInt64(0), reader.GetInt64(1), reader.GetInt64(2), reader.GetFieldValue<long[]>(3));
     }
 
-    /// <returns>Whether the condition has come true within so many queries, 10 ms apart.</returns>
+    /// <returns>Whether the condition became true within the given number of polls, which are 10 ms apart.</returns>
     public static async Task<bool> WaitAsync(
         NpgsqlConnection connection, Func<Visibility, bool> condition, int tries, CancellationToken cancellation)
     {

@@ -5,13 +5,13 @@ namespace Milena.Connectors.Postgres;
 /// <summary>Reads arrays as the server writes them: <c>{1,NULL,"a, b"}</c>.</summary>
 internal static class ArrayText
 {
-    /// <returns>The text of each element; null for null.</returns>
+    /// <returns>The text of each element, or null for an SQL NULL.</returns>
     /// <exception cref="DataException">
     /// The array has several dimensions, for which Connect's data have no type.
     /// </exception>
     public static IEnumerable<string?> Read(string text)
     {
-        // An array that does not begin at 1 says so: [0:2]={1,2,3}.
+        // Skip the bounds that precede an array whose lower bound is not 1, as in [0:2]={1,2,3}.
         var position = text.IndexOf('{') + 1;
         while (text[position] != '}')
         {

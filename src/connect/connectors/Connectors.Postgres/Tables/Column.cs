@@ -1,9 +1,11 @@
 namespace Milena.Connectors.Postgres;
 
 /// <summary>A column of a table.</summary>
-/// <param name="KeyPosition">Its place in the key, if it has one.</param>
+/// <param name="IsNeeded">Whether the column is NOT NULL.</param>
+/// <param name="KeyPosition">The column's position in the key, or null if it is not a key column.</param>
 internal sealed record Column(string Name, uint Type, int Modifier, bool IsNeeded, int? KeyPosition, string? Default)
 {
+    /// <summary>The column's <c>attnum</c> in the catalog.</summary>
     public short Number { get; init; }
 
     /// <summary>

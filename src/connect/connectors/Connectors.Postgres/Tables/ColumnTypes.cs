@@ -98,8 +98,8 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
     private ColumnType CreateStringType(Schema schema) => new(schema, text => text, "", _unavailable);
 
     /// <summary>
-    /// The type of an array, whose elements may always be null. In arrays of numbers, the placeholder becomes its
-    /// character codes, as in Debezium.
+    /// Creates an array type, whose elements are always nullable. In a numeric array, the placeholder for an
+    /// unavailable value is written as its character codes, as in Debezium.
     /// </summary>
     private ColumnType CreateArrayType(ColumnType element)
     {

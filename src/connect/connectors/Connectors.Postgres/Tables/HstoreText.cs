@@ -29,6 +29,7 @@ internal static partial class HstoreText
 
     private static string Unescape(string text) => Escape().Replace(text, "$1");
 
+    /// <summary>Matches one entry. Group 1 is the key; group 2 is the value, and does not match for NULL.</summary>
     [GeneratedRegex("""
         "((?:[^"\\]|\\.)*)"=>(?:NULL|"((?:[^"\\]|\\.)*)")
         """, RegexOptions.Singleline)]

@@ -25,7 +25,7 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
             or PostgresErrorCodes.UndefinedColumn
     };
 
-    /// <summary>Compares the key with values, if there are any.</summary>
+    /// <summary>Adds a condition that compares the key with the values. Does nothing if the values are null.</summary>
     public RowQuery Where(IReadOnlyList<Column> key, string comparison, string?[]? values)
     {
         if (values is not null)
@@ -40,8 +40,8 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
     }
 
     /// <remarks>
-    /// The order names its operator, so that it is the order of <see cref="Where"/>. A type's own order may be another
-    /// one, if its operators are not in the search path.
+    /// ORDER BY names its operator explicitly, so that sorting agrees with the comparison in <see cref="Where"/>. A
+    /// type's default order can differ if its operators are not in the search path.
     /// </remarks>
     public RowQuery Take(IReadOnlyList<Column> key, bool isDescending, int count)
     {
@@ -76,6 +76,6 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
         }
     }
 
-    /// <summary>A domain over an enumeration has no operators, but its base type has.</summary>
+    /// <summary>Casts a column to its base type, because a domain over an enum has no comparison operators.</summary>
     private static string CastToBaseType(Column column) => $"{Slots.Quote(column.Name)}::{column.BaseType}";
 }

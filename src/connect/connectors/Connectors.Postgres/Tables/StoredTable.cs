@@ -4,26 +4,31 @@ using Npgsql;
 namespace Milena.Connectors.Postgres;
 
 /// <summary>
-/// A table whose rows are read with one query. Each partition is one, also if its records have the name of the
-/// partitioned table.
+/// A physical table whose rows are read with one query. Each partition is a separate instance, even if its records are
+/// published under the name of the partitioned table.
 /// </summary>
-/// <param name="Oid">Of the table that names the records.</param>
-/// <param name="StorageOid">Of the table that has the rows.</param>
+/// <param name="Oid">The OID of the table under whose name the records are published.</param>
+/// <param name="StorageOid">The OID of the table or partition that stores the rows.</param>
 /// <param name="From">
-/// The table as a query names it, without the tables that inherit from it: their changes go to their own topics.
+/// The FROM clause for the table. It excludes inheriting tables, because their changes go to their own topics.
 /// </param>
-/// <param name="Filter">The condition for its rows, if there is one.</param>
+/// <param name="Filter">The WHERE condition that selects the rows, or null for all rows.</param>
 internal sealed record StoredTable(
     string Schema, string Name, string Id, uint Oid, uint StorageOid, string From, string? Filter)
     : ListedTable(Schema, Name, Id)
 {
     /// <summary>
-    /// The id has the publication's entry, which is new when a table has left and come back. A table counts as logged
-    /// since its creation if the publication had a place for it then, and it still has its first name and file:
-    /// renaming or moving a table writes its row in pg_type, while the row of a system column keeps the transaction and
-    /// the command that created the table.
-    /// The version of the columns has the TOAST table, which SET UNLOGGED replaces and VACUUM FULL and TRUNCATE keep.
-    /// The server refuses SET UNLOGGED for a table that a publication names.
+    /// Lists the tables. <see cref="ListAsync"/> shows which property each result column fills.
+    /// <para>The id includes the table's publication entry, so it changes if the table is removed and added again.</para>
+    /// <para>
+    /// A table counts as logged since its creation if the publication already covered it then, and it still has its
+    /// original name and data file. A rename or move is detected because it updates the table's row in pg_type, whereas
+    /// the row of a system column keeps the ids of the transaction and command that created the table.
+    /// </para>
+    /// <para>
+    /// The column version includes the TOAST table, which SET UNLOGGED replaces but VACUUM FULL and TRUNCATE do not.
+    /// This is not needed for a table that the publication lists explicitly: the server refuses SET UNLOGGED for it.
+    /// </para>
     /// </summary>
     private const string Query = $$"""
         WITH RECURSIVE publication AS (
@@ -84,11 +89,11 @@ internal sealed record StoredTable(
     private const string NoSchemas = "SELECT oid, xmin, oid AS schema FROM publication WHERE false";
 
     /// <summary>
-    /// The numbers of the columns in the publication's column list, between blanks; null without such a list.
+    /// The space-separated column numbers of the publication's column list, or null if there is no column list.
     /// </summary>
     public string? ColumnList { get; init; }
 
-    /// <summary>Whether the publication has stored generated columns, which it can since version 18.</summary>
+    /// <summary>Whether stored generated columns are published, which is possible since PostgreSQL 18.</summary>
     public bool HasGeneratedColumns { get; init; }
 
     /// <summary>
@@ -117,8 +122,8 @@ internal sealed record StoredTable(
         };
     }
 
-    /// <param name="publication">Null for the tables of the database.</param>
-    /// <returns>Those that the lists include.</returns>
+    /// <param name="publication">The publication whose tables to list, or null for all tables of the database.</param>
+    /// <returns>The tables that match the include and exclude lists.</returns>
     public static async Task<List<StoredTable>> ListAsync(
         NpgsqlConnection connection, CaptureSettings settings, string? publication, CancellationToken cancellation)
     {

@@ -5,7 +5,7 @@ using NpgsqlTypes;
 
 namespace Milena.Connectors.Postgres;
 
-/// <summary>Asks the database for its tables.</summary>
+/// <summary>Reads table definitions from the database's catalog.</summary>
 internal sealed class TableCatalog(Server server, CaptureSettings settings)
 {
     /// <summary>
@@ -66,8 +66,8 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     private readonly ColumnTypes _columnTypes = new(settings);
     private IReadOnlyDictionary<uint, DatabaseType> _types = new Dictionary<uint, DatabaseType>();
 
-    /// <param name="publication">Null for the tables of the database.</param>
-    /// <returns>Those that the lists let through.</returns>
+    /// <param name="publication">The publication whose tables to list, or null for all tables of the database.</param>
+    /// <returns>The tables that match the include and exclude lists.</returns>
     public async Task<IReadOnlyList<(string Schema, string Name)>> ListAsync(
         NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
@@ -87,14 +87,14 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         return tables.FindAll(table => settings.HasTable(table.Schema, table.Name));
     }
 
-    /// <returns>The table, and the columns whose values its rows have.</returns>
+    /// <returns>The table and its published columns.</returns>
     public async Task<(CapturedTable Table, List<Column> Columns)> DescribeAsync(
         NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
-        var all = await FindColumnsAsync(connection, table.Oid, table.Schema, table.Name, cancellation);
-        // A part of a key would give different rows the same key.
-        var hasKey = Column.GetKeyColumns(all).TrueForAll(table.IsPublished);
-        var columns = all.Where(table.IsPublished)
+        var allColumns = await FindColumnsAsync(connection, table.Oid, table.Schema, table.Name, cancellation);
+        // Use the key only if all its columns are published: a partial key would not be unique.
+        var hasKey = Column.GetKeyColumns(allColumns).TrueForAll(table.IsPublished);
+        var columns = allColumns.Where(table.IsPublished)
             .Select(column => hasKey ? column : column with { KeyPosition = null })
             .ToList();
         return (await CreateCapturedTableAsync(connection, table.Schema, table.Name, columns, cancellation), columns);
@@ -144,9 +144,9 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     }
 
     /// <summary>
-    /// Finds the key columns and their order. The server marks the key columns as they were when the rows changed; if
-    /// it marks all or none, the current key is used. The current table also gives the order, in which a renamed column
-    /// takes the remaining position.
+    /// Finds the key columns and their order. The relation message flags the columns that formed the key when the rows
+    /// changed. If it flags all columns or none, the table's current key is used. The order comes from the current
+    /// key; a column that was renamed since then takes the position that is left unmatched.
     /// </summary>
     private static Dictionary<string, int> FindKeys(
         RelationMessage relation, List<Column> currentColumns, Predicate<Column> isLeftOut)

@@ -3,10 +3,10 @@ using Milena.Connectors.S3.Iceberg;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Checks settings in combination.</summary>
+/// <summary>Validates combinations of settings.</summary>
 internal static class ConfigCheck
 {
-    /// <summary>Names settings that contradict each other.</summary>
+    /// <summary>Finds settings that contradict each other.</summary>
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config, StoreKind kind)
     {
         var writesNulls = config.GetString(SinkConfig.NullValues).Equals("write", StringComparison.OrdinalIgnoreCase);

@@ -3,7 +3,7 @@ using Milena.Connectors.S3.Iceberg;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The settings of the sink, by the names of Confluent's connector and with its defaults.</summary>
+/// <summary>The sink's settings. Names and defaults match Confluent's connector.</summary>
 internal static class SinkConfig
 {
     public const string TopicsDir = "topics.dir";

@@ -32,7 +32,7 @@ internal sealed class AvroContainerWriter(Stream output, string codec, byte[] ma
         output.Write(header.WrittenSpan);
     }
 
-    /// <param name="values">Encoded, and not yet compressed.</param>
+    /// <param name="values">The block's values, Avro-encoded but not yet compressed.</param>
     public void WriteBlock(int count, ReadOnlyMemory<byte> values)
     {
         var data = Compress(values);

@@ -4,13 +4,13 @@ using Milena.Schemas;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// Writes values in Avro's binary encoding, in the order that <see cref="FileAvroSchemaWriter"/> gives to their types.
+/// Writes values in Avro's binary encoding, matching the schema that <see cref="FileAvroSchemaWriter"/> generates.
 /// </summary>
 internal static class AvroRows
 {
     private static readonly int EpochDayNumber = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
 
-    /// <param name="value">In the form of <see cref="RowCodec"/>.</param>
+    /// <param name="value">A value as <see cref="RowCodec"/> reads it.</param>
     public static void Write(IBufferWriter<byte> to, Schema schema, object? value)
     {
         var encoder = new AvroEncoder(to);

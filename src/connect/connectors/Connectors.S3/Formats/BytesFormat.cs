@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The bytes of records as they are, with a separator behind each.</summary>
+/// <summary>Writes each record's bytes unchanged, followed by a separator.</summary>
 internal sealed class BytesFormat(StreamCompression compression, string extension, string separator) : RecordFormat
 {
     private readonly byte[] _separator = Encoding.UTF8.GetBytes(separator);

@@ -6,8 +6,8 @@ using Milena.Schemas;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// Writes the schema in the header of an Avro object. It has no defaults, and no union except that of an optional
-/// value.
+/// Generates the schema for the header of an Avro file. The schema has no default values, and uses unions only for
+/// optional values.
 /// </summary>
 /// <param name="hasMetaData">
 /// Whether it includes the names and versions of Connect's types (<c>connect.meta.data</c>).
@@ -37,11 +37,9 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
 
     protected override void WriteType(Utf8JsonWriter json, Schema schema)
     {
-        if (schema is
-            {
-                Name: null, Type: not (SchemaType.Struct or SchemaType.Array or SchemaType.Map
-            or SchemaType.Int8 or SchemaType.Int16)
-            })
+        var isNested = schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map;
+        var isSmallInteger = schema.Type is SchemaType.Int8 or SchemaType.Int16;
+        if (schema.Name is null && !isNested && !isSmallInteger)
         {
             json.WriteStringValue(PrimitiveOf(schema.Type));
             return;
@@ -56,7 +54,7 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
         WriteRecord(json, NextMapEntryName(), fields);
         if (isNumbered)
         {
-            // Converters know the entries of a map by the plain name, or by this property.
+            // Converters recognize a map entry by its default name. An entry with a numbered name needs this property instead.
             json.WriteString(AvroNames.ConnectInternalType, AvroNames.MapEntry);
         }
     }
@@ -94,6 +92,7 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
     [GeneratedRegex("^[A-Za-z_][A-Za-z0-9_]*$")]
     private static partial Regex FieldName();
 
+    /// <summary>Matches a character that Avro names do not allow, or the position before a name's leading digit.</summary>
     [GeneratedRegex("[^A-Za-z0-9_.]|(?<=^|\\.)(?=[0-9])")]
     private static partial Regex NotInNames();
 }

@@ -3,9 +3,10 @@ using System.Globalization;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// One part of the records that gets its own objects: the values, and optionally the keys and the headers.
+/// A component of the records that is written to separate objects: the values, the keys or the headers.
 /// </summary>
-/// <param name="Suffix">Before the extension: <c>.keys</c>.</param>
+/// <param name="Suffix">The text before the file extension, such as <c>.keys</c>.</param>
+/// <param name="View">Extracts this component from a record.</param>
 /// <param name="IsValue">Whether this part holds the values, and so is omitted for tombstones.</param>
 internal sealed record ObjectPart(
     string Suffix, RecordFormat Format, bool IsValue, Func<SinkRecord, SchemaAndValue> View)

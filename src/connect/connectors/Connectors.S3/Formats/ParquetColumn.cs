@@ -21,14 +21,14 @@ internal abstract class ParquetColumn(DataField dataField)
         Repetitions.Add(repetition);
     }
 
-    /// <param name="definition">How many levels above it have a value.</param>
+    /// <param name="definition">The definition level: the number of enclosing levels that are not null.</param>
     public void AddMissing(int definition, int repetition)
     {
         Definitions.Add(definition);
         Repetitions.Add(repetition);
     }
 
-    /// <summary>Writes the values, and forgets them.</summary>
+    /// <summary>Writes the buffered values and clears the buffer.</summary>
     public abstract Task WriteAsync(ParquetRowGroupWriter group, CancellationToken cancellation);
 }
 
@@ -53,7 +53,7 @@ internal sealed class ParquetColumn<T>(DataField dataField, Func<object, T> conv
         Repetitions.Clear();
     }
 
-    /// <returns>Null where all are the same, which the file then leaves out.</returns>
+    /// <returns>Null if the maximum level is 0, in which case Parquet omits the levels.</returns>
     private static ReadOnlyMemory<int>? GetLevelsToWrite(List<int> levels, int maxLevel)
     {
         if (maxLevel == 0)

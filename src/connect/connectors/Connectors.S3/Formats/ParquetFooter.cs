@@ -4,17 +4,17 @@ using Parquet.Meta;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Completes the metadata of a Parquet file where the library's API cannot.</summary>
+/// <summary>Sets Parquet file metadata that the Parquet library's API does not expose.</summary>
 /// <remarks>
-/// The writer's footer is private. A version of the library that renames its fields fails each test that writes
-/// Parquet.
+/// The writer's footer is private, so it is accessed through reflection. If a new library version renames the fields,
+/// every test that writes Parquet fails.
 /// </remarks>
 internal sealed class ParquetFooter(ParquetWriter writer)
 {
     private readonly FileMetaData _metadata = (FileMetaData)ReadField(ReadField(writer, "_footer"), "_fileMeta");
 
     /// <summary>
-    /// The library has ids only for plain columns, and Iceberg requires them for structs, lists and maps too.
+    /// Sets all field ids. The library supports ids only on leaf columns, but Iceberg also requires them on structs, lists and maps.
     /// </summary>
     /// <param name="ids">One for each element of the schema below its root, depth first; null for none.</param>
     public void SetFieldIds(IReadOnlyList<int?> ids)
@@ -27,8 +27,8 @@ internal sealed class ParquetFooter(ParquetWriter writer)
     }
 
     /// <summary>
-    /// The library leaves empty names out of a column's path, which then is not in the schema. Call this after the last
-    /// row group.
+    /// Repairs the column paths. The library omits empty names from a path, so that the path no longer matches the
+    /// schema. Call this after the last row group.
     /// </summary>
     public void RestorePaths()
     {

@@ -62,7 +62,7 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             }
             else if (table?.Planned.LastId == 0)
             {
-                // These fields become the first columns unless a later record has a value.
+                // The table has no columns yet, and all values so far are null. Validate the fields now, because they become the first columns unless a later record has a value.
                 _ = TableSchema.Empty.With(SchemaGuess.Complete(guessed));
             }
         }

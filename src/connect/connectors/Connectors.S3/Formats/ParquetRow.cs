@@ -48,7 +48,7 @@ internal sealed class ParquetRow
     {
         for (var i = 0; i < _nodes.Count; i++)
         {
-            Add(_nodes[i], values[i], 0, 0);
+            Add(_nodes[i], values[i], definition: 0, repetition: 0);
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class ParquetRow
             return;
         }
 
-        // Nested values are always optional in the file, so each has a level of its own.
+        // Structs, lists and maps are always optional in the file, so each adds one definition level.
         definition++;
         switch (value)
         {

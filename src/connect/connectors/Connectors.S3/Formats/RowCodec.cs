@@ -42,7 +42,7 @@ internal static class RowCodec
     /// Null if unknown. Otherwise values are checked against it now, because it is too late to reject one when the
     /// object is complete.
     /// </param>
-    /// <param name="format">Has the limits of values.</param>
+    /// <param name="format">The target format, which determines the allowed ranges of values.</param>
     /// <exception cref="DataException">
     /// The value does not fit its schema, or there is no such value in Connect's data model.
     /// </exception>
@@ -249,7 +249,7 @@ internal static class RowCodec
         WriteVarint(to, number);
     }
 
-    /// <summary>Seven bits in each byte, as <see cref="BinaryReader"/> has them.</summary>
+    /// <summary>Writes a number in the 7-bit encoding that <see cref="BinaryReader"/> reads.</summary>
     private static void WriteVarint(IBufferWriter<byte> to, long number)
     {
         var span = to.GetSpan(MaxVarintBytes);

@@ -9,7 +9,7 @@ namespace Milena.Connectors.S3;
 internal static class SchemaGuess
 {
     /// <summary>
-    /// A limit, because objects whose member names are data, such as user ids, would create ever more columns.
+    /// Limits the number of fields. Otherwise JSON objects that use data as keys, such as user ids, would add columns without bound.
     /// </summary>
     private const int MaxFields = 1000;
 
@@ -28,9 +28,11 @@ internal static class SchemaGuess
     /// <summary>The schema of integers if at least one of them is too large to be exact as a double.</summary>
     private static readonly Schema LargeIntegerSchema = Schema.Int64.Optional() with { Doc = "large" };
 
+    /// <summary>Widens the inferred schema so that it also fits the given value.</summary>
     /// <param name="known">The schema of the earlier values; null for the first one.</param>
-    /// <param name="keepsDigits">Whether a whole number that a double would round contradicts a fraction.</param>
-    /// <returns>The same instance where the value fits.</returns>
+    /// <param name="keepsDigits">Whether to refuse to mix doubles with integers that a double cannot represent exactly.</param>
+    /// <param name="place">Identifies the value in error messages.</param>
+    /// <returns><paramref name="known"/> itself if the value already fits it.</returns>
     /// <exception cref="DataException">No schema fits all values.</exception>
     public static Schema Widen(Schema? known, object? value, bool keepsDigits = false, string place = "The value")
     {
@@ -71,7 +73,7 @@ internal static class SchemaGuess
 
     public static bool IsLarge(Schema? schema) => ReferenceEquals(schema, LargeIntegerSchema);
 
-    /// <summary>Makes the fields that were always null strings.</summary>
+    /// <summary>Assigns the type string to every field whose values have all been null.</summary>
     public static Schema Complete(Schema schema) => schema switch
     {
         _ when ReferenceEquals(schema, UnknownSchema) => StringSchema,
@@ -81,7 +83,7 @@ internal static class SchemaGuess
         _ => schema,
     };
 
-    /// <summary>Brings a value that <see cref="RowCodec"/> has read into the form of the schema.</summary>
+    /// <summary>Converts a value that <see cref="RowCodec"/> has read so that it conforms to the schema.</summary>
     public static object? Fit(Schema schema, object? value) => (schema.Type, value) switch
     {
         (_, null) => null,

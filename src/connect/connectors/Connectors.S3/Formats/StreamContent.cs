@@ -3,7 +3,7 @@ using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Objects in which one value simply follows the other.</summary>
+/// <summary>The content of an object that is a plain concatenation of values.</summary>
 internal abstract class StreamContent(StreamCompression compression) : ObjectContent
 {
     public override async Task WriteAsync(

@@ -11,14 +11,14 @@ internal abstract class TableContent : ObjectContent
     private Schema? _inferredSchema;
     private Schema? _sealedSchema;
 
-    /// <summary>Whether dates and timestamps outside the years 1 to 9999 are taken. They come as numbers.</summary>
+    /// <summary>Whether the format supports dates and timestamps outside the years 1 to 9999. Connect represents those as numbers.</summary>
     public virtual bool TakesAllYears => true;
 
-    /// <summary>Whether times of day before 00:00 and from 24:00 are taken. They come as numbers.</summary>
+    /// <summary>Whether the format supports negative times of day and times from 24:00 on. Connect represents those as numbers.</summary>
     public virtual bool TakesAllTimes => true;
 
     /// <summary>
-    /// Whether a value without a schema is refused if a whole number would be rounded to share a field with fractions.
+    /// Whether to reject a schemaless value if widening a field from integer to double would lose precision.
     /// </summary>
     protected virtual bool KeepsDigits => false;
 
@@ -45,8 +45,8 @@ internal abstract class TableContent : ObjectContent
 
         if (schema is not null)
         {
-            // The check comes last, because it reserves columns of a table, and a rejected record must leave none
-            // behind.
+            // Check the schema only after the value is written. The check reserves Iceberg columns, and a rejected
+            // record must not reserve any.
             RowCodec.Write(to, schema, value, this);
             if (_declaredSchema is null)
             {

@@ -15,8 +15,8 @@ internal sealed record TableColumn(int Id, IReadOnlyList<string> Path)
 }
 
 /// <summary>
-/// Finds columns that make a whole table unreadable for query engines. A column is never removed, so it must not get
-/// in.
+/// Finds columns that would make a whole table unreadable for query engines. Columns are never removed, so such a
+/// column must be rejected before it is added.
 /// </summary>
 internal static class ColumnNames
 {
@@ -28,8 +28,8 @@ internal static class ColumnNames
     /// <summary>Trino adds hidden columns with these names to each table.</summary>
     private static readonly string[] Reserved = ["$PATH", "$FILE_MODIFIED_TIME", "$PARTITION"];
 
-    /// <param name="acceptedId">Columns up to this id are in the table already, and are not judged.</param>
-    /// <returns>A sentence about the first such column; null if there is none.</returns>
+    /// <param name="acceptedId">Columns up to this id are already in the table, and are not validated.</param>
+    /// <returns>A message about the first invalid column, or null if all are valid.</returns>
     public static string? FindProblem(IEnumerable<TableColumn> columns, int acceptedId)
     {
         var seen = new Dictionary<string, TableColumn>();
@@ -47,21 +47,21 @@ internal static class ColumnNames
         return null;
     }
 
-    private static string? FindProblem(TableColumn column, string key, TableColumn? namesake) => column.Path switch
+    private static string? FindProblem(TableColumn column, string key, TableColumn? conflictingColumn) => column.Path switch
     {
         [.., ""] => "has an empty name",
         [.., var name] when Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(name)) != name =>
             "has half a surrogate pair in its name",
         [_] when Reserved.Contains(key) => "has the name of a hidden column of Trino",
         { Count: > MaxDepth } => $"is nested in more than {MaxDepth} levels",
-        _ when namesake is null => null,
-        _ when namesake.FullName == column.FullName =>
-            $"has the same full name as the column {namesake}: {column.FullName}",
-        _ => $"differs only in case from the column {namesake}",
+        _ when conflictingColumn is null => null,
+        _ when conflictingColumn.FullName == column.FullName =>
+            $"has the same full name as the column {conflictingColumn}: {column.FullName}",
+        _ => $"differs only in case from the column {conflictingColumn}",
     };
 
     /// <summary>
-    /// Engines compare names in lower or in upper case. Java's lower case of U+0130 has two characters.
+    /// Applies both case conversions, because engines compare names in either lower or upper case. U+0130 is special: Java lowercases it to two characters.
     /// </summary>
     private static string FoldCase(string name) =>
         name.Replace("\u0130", "i\u0307", StringComparison.Ordinal).ToLowerInvariant().ToUpperInvariant();

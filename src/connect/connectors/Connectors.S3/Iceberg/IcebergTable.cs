@@ -4,7 +4,7 @@ namespace Milena.Connectors.S3.Iceberg;
 internal sealed record DataFile(string Name, long Rows, long Bytes);
 
 /// <summary>
-/// One table, as one task sees it: it checks the schemas of open objects, and commits those that are complete.
+/// One task's view of an Iceberg table. It validates the schemas of open objects, and commits uploaded objects.
 /// </summary>
 internal sealed class IcebergTable(TableFolder folder)
 {
@@ -14,7 +14,7 @@ internal sealed class IcebergTable(TableFolder folder)
     /// </summary>
     public const int MergedManifests = 32;
 
-    /// <summary>A manifest with so many files is not merged again.</summary>
+    /// <summary>A manifest that lists at least this many files is not merged again.</summary>
     private const int FullManifest = 5000;
 
     private const int BackoffStepMs = 20;
@@ -31,8 +31,8 @@ internal sealed class IcebergTable(TableFolder folder)
     public TableSchema Planned { get; private set; } = TableSchema.Empty;
 
     /// <summary>
-    /// Reserves the columns of an open object, so that a record that contradicts them is rejected, and not its whole
-    /// object.
+    /// Reserves the columns of an open object. A record that conflicts with them is then rejected individually, instead
+    /// of failing its whole object later.
     /// </summary>
     /// <exception cref="DataException">The table cannot take the schema.</exception>
     public void Plan(Schema schema, bool isGuessed)
@@ -63,8 +63,8 @@ internal sealed class IcebergTable(TableFolder folder)
     }
 
     /// <summary>
-    /// Commits the columns of files before these are written: a file holds field ids, and only a commit makes an id
-    /// certain.
+    /// Commits the columns of data files before the files are written. A file contains field ids, and an id is final
+    /// only once it is committed.
     /// </summary>
     /// <exception cref="ConnectException">Another task has added a column that the files contradict.</exception>
     public Task AddColumnsAsync(IReadOnlyList<Schema> files, CancellationToken cancellation)
@@ -84,8 +84,8 @@ internal sealed class IcebergTable(TableFolder folder)
     }
 
     /// <summary>
-    /// Adds files and moves a partition's mark in one step. May be called again with the same arguments after a
-    /// failure.
+    /// Atomically adds files and updates the partition's <see cref="Mark"/>, the offset stored in the table. After a
+    /// failure, the call can be repeated with the same arguments.
     /// </summary>
     /// <param name="expected">The mark that the table had when the task read the files' first record.</param>
     /// <exception cref="ConnectException">Another task has moved the mark.</exception>
@@ -117,12 +117,12 @@ internal sealed class IcebergTable(TableFolder folder)
         }
     }
 
-    /// <param name="findChange">What a version still lacks; null for nothing.</param>
+    /// <param name="findChange">Returns the change to apply to a version, or null if the version already contains it.</param>
     private async Task CommitWithRetriesAsync(
         Func<TableVersion, TableChange?> findChange, CancellationToken cancellation)
     {
-        // A created version counts only when it is found from the hint: a task that has stalled may have created one
-        // that was deleted long ago.
+        // After creating a version, reload the table to confirm the commit. A stalled task may have recreated an old
+        // version that was deleted long ago, and that is not reachable from the version hint.
         long? created = null;
         for (var attempt = 1; ; attempt++)
         {
@@ -139,8 +139,8 @@ internal sealed class IcebergTable(TableFolder folder)
                 continue;
             }
 
-            // The conflict may be with a repeated request's own first try. So delete only when the version in its place
-            // is seen to be another's.
+            // A retried HTTP request can conflict with its own first attempt. Therefore delete the written files only
+            // if the version with this number is known to come from another commit.
             var winner = await LoadAsync(cancellation);
             if (winner.Number >= next.Number && winner.ExcludesSnapshotOf(next))
             {

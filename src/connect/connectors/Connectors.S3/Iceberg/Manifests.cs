@@ -11,8 +11,8 @@ namespace Milena.Connectors.S3.Iceberg;
 internal sealed record ManifestEntry(long Snapshot, long Sequence, string Path, long Rows, long Bytes);
 
 /// <summary>A manifest in the list of a snapshot.</summary>
-/// <param name="Added">What the snapshot that wrote the manifest has added.</param>
-/// <param name="Existing">What it has taken from earlier manifests.</param>
+/// <param name="Added">The counts of files and rows added by the snapshot that wrote the manifest.</param>
+/// <param name="Existing">The counts of files and rows carried over from earlier manifests.</param>
 internal sealed record Manifest(
     string Path,
     long Bytes,
@@ -29,7 +29,7 @@ internal sealed record Manifest(
 /// Writes and reads the Avro files of an unpartitioned table in Iceberg's format version 2, with the fields that it
 /// requires.
 /// </summary>
-/// <remarks>It reads only what it has written: one schema, one block, no compression.</remarks>
+/// <remarks>The reader supports only files that this class wrote: a fixed schema, one block and no compression.</remarks>
 internal static class Manifests
 {
     private const string EntrySchema =
@@ -135,7 +135,7 @@ internal static class Manifests
         Added: (Files: (long)row[7], Rows: (long)row[10]),
         Existing: (Files: (long)row[8], Rows: (long)row[11]));
 
-    /// <param name="rows">Of strings and longs. Avro writes ints and the branches of unions as it writes longs.</param>
+    /// <param name="rows">Rows of strings and longs. Longs also serve for ints and union indexes, which Avro encodes identically.</param>
     private static byte[] WriteAvroFile(string schema, (string Key, string Value)[] metadata, List<object[]> rows)
     {
         var block = new ArrayBufferWriter<byte>();

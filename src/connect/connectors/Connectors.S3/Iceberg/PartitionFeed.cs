@@ -1,17 +1,17 @@
 namespace Milena.Connectors.S3.Iceberg;
 
-/// <summary>Brings each record of one partition into its table once.</summary>
+/// <summary>Ensures that each record of one partition is added to its Iceberg table exactly once.</summary>
 /// <remarks>
-/// The offsets of the consumer group are committed after the tables, so they may be behind. Records below a table's
-/// mark are skipped. That is decided for each table, because a transform may route one partition to several, and a
-/// crash may fall between their commits.
+/// Consumer group offsets are committed after the tables, so records may be delivered again. Records below the offset
+/// stored in a table (its <see cref="Mark"/>) are skipped. This is tracked per table, because a transform may route one
+/// partition to several tables, and the task may crash between their commits.
 /// </remarks>
 internal sealed class PartitionFeed(IcebergTables tables)
 {
     private readonly Dictionary<string, Progress> _progressByTopic = [];
     private SinkPartition _partition;
 
-    /// <summary>Whether the record's table has it already. Call it for each record before it is written.</summary>
+    /// <summary>Whether the record is already in its table. Call this for each record before writing it.</summary>
     public async ValueTask<bool> IsAlreadyInTableAsync(SinkRecord record, CancellationToken cancellation)
     {
         if (!_progressByTopic.TryGetValue(record.Topic, out var progress))
@@ -30,21 +30,21 @@ internal sealed class PartitionFeed(IcebergTables tables)
         }
 
         var timestampMs = record.Timestamp?.ToUnixTimeMilliseconds() ?? -1;
-        var isKnown = record.Origin.Offset < progress.SkipsBelow && timestampMs <= progress.LatestMs;
-        if (isKnown != progress.IsSkipping)
+        var isDuplicate = record.Origin.Offset < progress.SkipsBelow && timestampMs <= progress.LatestMs;
+        if (isDuplicate != progress.IsSkipping)
         {
-            progress.IsSkipping = isKnown;
+            progress.IsSkipping = isDuplicate;
             ReportSkipping(record.Topic, progress);
         }
 
-        if (!isKnown)
+        if (!isDuplicate)
         {
-            // Below the mark, a new record means that the topic was created again.
+            // If a new record's offset is below the mark, the topic was recreated, so lower the threshold.
             progress.SkipsBelow = Math.Min(progress.SkipsBelow, record.Origin.Offset);
             progress.LatestMs = Math.Max(progress.LatestMs, timestampMs);
         }
 
-        return isKnown;
+        return isDuplicate;
     }
 
     /// <summary>Commits the columns of complete objects. Call it before they are stored.</summary>

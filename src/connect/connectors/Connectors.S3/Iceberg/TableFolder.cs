@@ -6,11 +6,11 @@ namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>The metadata of one table in a bucket, as Iceberg lays out tables without a catalog.</summary>
 /// <remarks>
-/// Creating <c>vN.metadata.json</c> makes commit N. <c>version-hint.text</c> follows, and never goes back. An old
-/// version is deleted only after the hint has passed it, so a search that starts at the hint never meets a gap.
+/// Commit N is made by creating <c>vN.metadata.json</c>. Then <c>version-hint.text</c> is updated; its number never
+/// decreases. Only versions older than the hint are deleted, so a forward search from the hint never finds a gap.
 /// </remarks>
 /// <param name="folder">The table's folder, without a slash at its end.</param>
-/// <param name="kept">How many versions keep their files.</param>
+/// <param name="kept">The number of versions whose metadata files are retained.</param>
 internal sealed class TableFolder(Bucket bucket, string folder, int kept)
 {
     public string Location => GetAddress(folder);
@@ -19,8 +19,8 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
 
     public string GetAddress(string name) => $"{bucket.Address}/{name}";
 
-    /// <summary>Finds the newest version. Makes it visible to readers if its writer has not got to that.</summary>
-    /// <param name="known">Saves a request if it is still the hint's.</param>
+    /// <summary>Loads the newest version. Also updates the version hint if that version's writer has not done so yet.</summary>
+    /// <param name="known">A cached version, which is reused if the hint still points to it.</param>
     public async Task<TableVersion> LoadAsync(TableVersion? known, CancellationToken cancellation)
     {
         while (true)
@@ -47,7 +47,7 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
     public Task<bool> TryCreateAsync(TableVersion version, CancellationToken cancellation) =>
         bucket.TryReplaceAsync(GetMetadataName(version.Number), version.ToBytes(), before: null, cancellation);
 
-    /// <returns>Its address.</returns>
+    /// <returns>The address of the stored file.</returns>
     public async Task<string> PutAsync(string file, byte[] bytes, CancellationToken cancellation)
     {
         await bucket.PutAsync($"{folder}/metadata/{file}", new MemoryStream(bytes), cancellation);
@@ -64,8 +64,8 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
         bucket.DeleteAsync(GetObjectName(address), cancellation);
 
     /// <summary>
-    /// Deletes the version that a commit has pushed out, its list, and the manifests that the version after it has
-    /// merged.
+    /// Deletes the version that falls out of retention with this commit, its manifest list, and the manifests that its
+    /// successor replaced by merging.
     /// </summary>
     public async Task CleanAsync(long committed, CancellationToken cancellation)
     {

@@ -10,7 +10,7 @@ namespace Milena.Connectors.S3.Iceberg;
 /// <param name="lastId">The highest id that was given to a column.</param>
 internal sealed class TableSchema(JsonArray fields, int lastId)
 {
-    /// <summary>A limit, because objects whose member names are data would create ever more columns.</summary>
+    /// <summary>Limits the number of columns. Otherwise JSON objects that use data as keys would add columns without bound.</summary>
     private const int MaxIds = 5000;
 
     private const string DecimalPrefix = "decimal(";
@@ -51,15 +51,15 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     public string? FindProblem() => ColumnNames.FindProblem(ListColumns(_root, []), acceptedId: 0);
 
     /// <summary>
-    /// The field ids of a file whose columns the table has, in the order of the elements of its Parquet schema.
+    /// Returns the field ids for a file, in the order of its Parquet schema elements. The table must already have all of the file's columns.
     /// </summary>
     /// <returns>Null for the repeated group within a list or a map, which has no id.</returns>
     public IEnumerable<int?> GetFieldIds(Schema file) => GetFieldIds(file, _root);
 
     /// <summary>Adds the columns of a file, and widens int to long and float to double.</summary>
     /// <param name="settled">
-    /// For a guessed schema, whose whole numbers can still be written as fractions: the last id in the stored table.
-    /// Later columns have no files yet, and may turn from long to double.
+    /// The last column id of the committed table. Pass it only for an inferred schema, whose integers can still be
+    /// written as doubles. Columns with higher ids have no data files yet, so they may change from long to double.
     /// </param>
     /// <returns>The same instance if nothing changes.</returns>
     /// <exception cref="DataException">
@@ -164,8 +164,8 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     }
 
     /// <summary>
-    /// Fits a schema of <see cref="SchemaGuess"/> to the table: whole numbers become fractions where the table has
-    /// those, and a field whose type is not known yet is left out, so that a later value decides it.
+    /// Adapts a schema inferred by <see cref="SchemaGuess"/> to the table. An integer field becomes a double if its
+    /// column is a double. A field whose type is still unknown is omitted, so that a later value can determine it.
     /// </summary>
     /// <returns>Null if no field is left.</returns>
     public Schema? Fit(Schema guessed) => Fit(guessed, _root);

@@ -5,14 +5,14 @@ using System.Text.Json.Nodes;
 namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>
-/// How far a table has the records of one partition. It is a property of the table, so one commit changes it and the
-/// rows.
+/// Records up to which offset a table contains one partition's records. It is stored as a table property, so that it
+/// is committed atomically with the rows.
 /// </summary>
 /// <param name="Next">The offset after the last record.</param>
 /// <param name="LatestMs">
-/// The latest timestamp among the records. A later one at an earlier offset is of a topic that was created again.
+/// The latest timestamp among the records. A record with a lower offset but a later timestamp shows that the topic was recreated.
 /// </param>
-/// <param name="File">Names the commit, so that a task recognizes its own after a lost response.</param>
+/// <param name="File">The name of the commit's first data file. It lets a task recognize its own commit after a lost response.</param>
 internal sealed record Mark(long Next, long LatestMs, string File);
 
 /// <summary>What one commit changes: it adds columns, or it adds files and moves the mark of their partition.</summary>
@@ -24,10 +24,10 @@ internal sealed record TableChange(
 /// </summary>
 internal sealed class TableVersion
 {
-    /// <summary>How many snapshots a version lists, for queries of earlier times.</summary>
+    /// <summary>The number of snapshots that a version lists for time travel queries.</summary>
     public const int Snapshots = 100;
 
-    /// <summary>Other writers copy this property unchanged, so it differs from the number of their file.</summary>
+    /// <summary>The property that stores the version number. Other writers copy it unchanged, so a mismatch with the file name reveals them.</summary>
     private const string NumberKey = "milena.version";
 
     private static readonly JsonDocumentOptions ReaderOptions = new() { MaxDepth = 4 * ColumnNames.MaxDepth };
@@ -74,7 +74,7 @@ internal sealed class TableVersion
     });
 
     /// <exception cref="ConnectException">
-    /// This connector has not written the version, or has written it elsewhere.
+    /// Another program wrote the version, or the version was copied from a different location.
     /// </exception>
     public static TableVersion Read(long number, byte[] file, string location)
     {
@@ -109,7 +109,7 @@ internal sealed class TableVersion
     }
 
     /// <summary>
-    /// Whether this version lists another snapshot with the number of that version, which was then never committed.
+    /// Whether this version lists a different snapshot under the attempt's sequence number, which proves that the attempt was not committed.
     /// </summary>
     public bool ExcludesSnapshotOf(TableVersion attempt) => _json["snapshots"]!.AsArray().Any(
         snapshot => (long)snapshot!["sequence-number"]! == attempt.Number
@@ -123,8 +123,8 @@ internal sealed class TableVersion
     }
 
     /// <summary>
-    /// The next version. It has a snapshot of its own even without new files, because old versions are deleted with
-    /// their lists.
+    /// Creates the next version. It gets its own snapshot even if no files are added, because deleting an old version
+    /// also deletes that version's manifest list.
     /// </summary>
     public TableVersion Append(long snapshot, string manifestList, TableChange change, long nowMs)
     {

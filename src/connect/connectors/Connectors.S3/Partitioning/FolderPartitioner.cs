@@ -16,9 +16,9 @@ internal abstract class FolderPartitioner
                 [.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], delimiter),
             PartitionConfig.ByTime =>
                 new TimePartitioner(config, GetPathFormat(config), config.GetLong(PartitionConfig.Duration)),
-            PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.GetDailyFormat(delimiter), 0),
+            PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.GetDailyFormat(delimiter), duration: 0),
             PartitionConfig.ByHour =>
-                new TimePartitioner(config, $"{TimePartitioner.GetDailyFormat(delimiter)}{delimiter}'hour'=HH", 0),
+                new TimePartitioner(config, $"{TimePartitioner.GetDailyFormat(delimiter)}{delimiter}'hour'=HH", duration: 0),
             _ => new KafkaPartitioner(),
         };
     }
@@ -81,7 +81,7 @@ internal sealed class FieldPartitioner : FolderPartitioner
         bool flag => flag ? "true" : "false",
         sbyte or short or int or long => Convert.ToString(value, CultureInfo.InvariantCulture)!,
         DateOnly date => date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
-        WideTime far => far.ToString(""),
+        WideTime wideDate => wideDate.ToString(""),
         _ => throw new DataException(
             $"The field '{field}' is {value.GetType().Name}. Folders are made of texts, whole numbers, dates and booleans."),
     };
@@ -111,8 +111,8 @@ internal sealed class TimePartitioner : FolderPartitioner
         _zone = Zones.Find(config.GetString(PartitionConfig.TimeZone))!;
         _durationTicks = duration * TimeSpan.TicksPerMillisecond;
         var language = config.GetString(PartitionConfig.Locale);
-        var hasNames = _pattern.Parts.Any(part => part is { Letter: 'E' or 'a' or 'G' } or { Letter: 'M', Count: > 2 });
-        if (hasNames && language.Length > 0 && !language.StartsWith("en", StringComparison.OrdinalIgnoreCase))
+        var hasLocalizedNames = _pattern.Parts.Any(part => part is { Letter: 'E' or 'a' or 'G' } or { Letter: 'M', Count: > 2 });
+        if (hasLocalizedNames && language.Length > 0 && !language.StartsWith("en", StringComparison.OrdinalIgnoreCase))
         {
             throw new ConfigException(
                 PartitionConfig.Locale, language,
@@ -142,7 +142,7 @@ internal sealed class TimePartitioner : FolderPartitioner
             return local;
         }
 
-        // The first remainder is negative before 1970.
+        // Apply the modulo twice, because % gives a negative result for times before 1970.
         var sinceEpoch = local.DateTime - DateTime.UnixEpoch;
         var ticksIntoPeriod = ((sinceEpoch.Ticks % _durationTicks) + _durationTicks) % _durationTicks;
         return local.AddTicks(-ticksIntoPeriod);

@@ -41,7 +41,7 @@ internal sealed class ObjectNames(ConfigValues config)
     /// The name of an object that starts with this record, without its extension. It uses the record's original topic,
     /// which differs from the folder's if a transform has changed it.
     /// </summary>
-    /// <param name="offset">The number in the name.</param>
+    /// <param name="offset">The offset to put in the name.</param>
     /// <exception cref="DataException">No store would accept the name.</exception>
     public string GetObjectName(SinkRecord record, string folder, long offset)
     {

@@ -4,7 +4,7 @@ namespace Milena.Connectors.S3;
 internal static class RecordFields
 {
     /// <param name="name">Dots separate nested fields, unless a field has the whole name.</param>
-    /// <returns>Null where it has no value.</returns>
+    /// <returns>The field's value, or null if the field is null or is missing from a schemaless value.</returns>
     /// <exception cref="DataException">
     /// The value's schema has no such field, or the value has no fields at all.
     /// </exception>

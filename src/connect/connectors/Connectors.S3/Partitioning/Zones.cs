@@ -3,12 +3,12 @@ using Milena.Platform;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Time zones by the names that Java knows.</summary>
+/// <summary>Resolves Java time zone ids.</summary>
 internal static class Zones
 {
     private static readonly TimeSpan MaxUtcOffset = TimeSpan.FromHours(14);
 
-    /// <returns>Null where there is none of that name. An empty name is UTC.</returns>
+    /// <returns>Null if no zone has that name. An empty name means UTC.</returns>
     public static TimeZoneInfo? Find(string name)
     {
         if (name is "" or "UTC" or "Z")
@@ -32,7 +32,7 @@ internal static class Zones
     }
 
     /// <summary>
-    /// The next time at which a period ends, counted from midnight. The last one of a day ends with the day.
+    /// Returns the end of the current period. Periods are counted from midnight, and the last period of a day is cut off at midnight.
     /// </summary>
     public static DateTimeOffset NextPeriod(this TimeZoneInfo zone, DateTimeOffset now, TimeSpan period)
     {

@@ -103,22 +103,22 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         using var owned = copy;
         var partition = ReadPosition.CreateSourcePartition(stored.Series);
         var position = _plan.Positions[stored.Series];
-        var number = stored.Offset;
+        var recordOffset = stored.Offset;
 
-        // A value that holds the separator counts as several, so the count of one object of bytes says nothing about
-        // the records of the next.
+        // In the bytes format, a value that contains the separator is read as several records. The previous object's
+        // record count is therefore unreliable, and must not be used to skip records of this object.
         if (stored.Main.Format == FormatConfig.Bytes && stored.Offset > position.Object)
         {
             position = position with { Next = stored.Offset };
         }
 
-        // Each record is held back until the next one is read, because the offset of the last one says that the object
-        // is done.
+        // Hold each record back until the next one is read, so that the last record's offset can mark the object as
+        // fully read.
         StoredRecord? pending = null;
         await foreach (var record in copy.ReadAsync(_context, _config))
         {
-            var isAlreadyRead = number < position.Next;
-            number++;
+            var isAlreadyRead = recordOffset < position.Next;
+            recordOffset++;
             if (isAlreadyRead)
             {
                 continue;
@@ -130,7 +130,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
             }
 
             pending = record;
-            position = position with { Object = stored.Offset, Next = number, IsDone = false };
+            position = position with { Object = stored.Offset, Next = recordOffset, IsDone = false };
         }
 
         position = position.AdvancePast(stored);

@@ -8,14 +8,14 @@ namespace Milena.Connectors.S3;
 /// <summary>
 /// Puts rows together from the columns that <see cref="ParquetRow"/> has made. One row group is in memory at a time.
 /// </summary>
-/// <remarks>The library's own reader of rows leaves out the nulls in lists.</remarks>
+/// <remarks>The Parquet library's row reader is not used, because it drops null elements from lists.</remarks>
 internal static class ParquetValues
 {
     public static async IAsyncEnumerable<SchemaAndValue> ReadAsync(Stream content)
     {
         await using var file = await ParquetReader.CreateAsync(
             content, new ParquetOptions { UseDateOnlyTypeForDates = true, UseBigDecimal = true });
-        var row = CreateStructNode(file.Schema.Fields, isOptional: false, 0, 0);
+        var row = CreateStructNode(file.Schema.Fields, isOptional: false, definition: 0, repetition: 0);
         for (var index = 0; index < file.RowGroupCount; index++)
         {
             using var group = file.OpenRowGroupReader(index);
@@ -165,9 +165,9 @@ internal static class ParquetValues
     private static object ToTimeOfDay(int ms) =>
         ms == LogicalTypes.EndOfDay ? ms : new TimeOnly(ms * TimeSpan.TicksPerMillisecond);
 
-    /// <param name="Definition">The level from which it is not null.</param>
-    /// <param name="Repetition">The lists and maps above it.</param>
-    /// <param name="Columns">All columns below it.</param>
+    /// <param name="Definition">The lowest definition level at which this node is not null.</param>
+    /// <param name="Repetition">The number of lists and maps that enclose this node.</param>
+    /// <param name="Columns">All leaf columns under this node.</param>
     private sealed record Node(Schema Schema, int Definition, int Repetition, List<Node> Inner, List<Column> Columns);
 
     /// <summary>A cursor in the entries of a column.</summary>
@@ -177,13 +177,13 @@ internal static class ParquetValues
 
         public abstract int Definition { get; }
 
-        /// <summary>Zero at the end, as at the beginning of a row.</summary>
+        /// <summary>The current entry's repetition level. It is 0 at the start of a row and after the last entry.</summary>
         public abstract int Repetition { get; }
 
         public abstract Task LoadAsync(ParquetRowGroupReader group);
 
-        /// <summary>Moves to the next entry.</summary>
-        /// <returns>Null where this one has no value.</returns>
+        /// <summary>Returns the current entry's value and moves to the next entry.</summary>
+        /// <returns>Null if the entry has no value.</returns>
         public abstract object? Take();
     }
 
@@ -226,7 +226,7 @@ internal static class ParquetValues
             return convert(_values[_valueIndex++]);
         }
 
-        /// <returns>Null where the file leaves them out.</returns>
+        /// <returns>Null if the maximum level is 0, in which case Parquet omits the levels.</returns>
         private static Memory<int>? GetLevelBuffer(int[] levels, int maxLevel) =>
             maxLevel == 0 ? default(Memory<int>?) : levels.AsMemory();
     }

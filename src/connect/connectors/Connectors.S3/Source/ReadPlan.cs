@@ -14,13 +14,13 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
 
     private readonly (int TaskIndex, int TaskCount) _share = ParseShare(config);
 
-    /// <summary>The objects of the last listing that are not the sink's; null before the first.</summary>
+    /// <summary>The names in the last listing that do not follow the sink's naming scheme. Null before the first listing.</summary>
     private HashSet<string>? _foreignNames;
 
     /// <summary>The read position of each <see cref="SinkObject.Series"/>.</summary>
     public Dictionary<string, ReadPosition> Positions { get; } = [];
 
-    /// <returns>The objects with unread records, those of each partition in the order of their offsets.</returns>
+    /// <returns>The objects that have unread records, ordered by offset.</returns>
     public async Task<IReadOnlyList<SinkObject>> NextAsync(CancellationToken cancellation)
     {
         var unread = (await ListOwnObjectsAsync(cancellation)).Where(IsUnread);
@@ -86,7 +86,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
 
     private bool IsUnread(SinkObject stored) => Positions[stored.Series].HasUnreadRecordsIn(stored);
 
-    /// <summary>One task reads all folders of a partition, so that it can order them.</summary>
+    /// <summary>All folders of a partition are assigned to the same task, so that the task can read their objects in order.</summary>
     private bool IsOwn(SinkObject stored)
     {
         long topicHash = Crc32.HashToUInt32(Encoding.UTF8.GetBytes(stored.Topic));
@@ -101,11 +101,11 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
             listing.AddRange(await bucket.ListAsync(prefix, () => { }, cancellation));
         }
 
-        var (objects, others) = _names.ClassifyListing(listing);
+        var (objects, foreignObjects) = _names.ClassifyListing(listing);
         string? status = null;
-        if (others.Count > 0)
+        if (foreignObjects.Count > 0)
         {
-            status = $"Objects whose names are not the sink's are not read: {others.Count}, such as {others[0].Name}.";
+            status = $"Objects whose names are not the sink's are not read: {foreignObjects.Count}, such as {foreignObjects[0].Name}.";
         }
         else if (objects.Count == 0)
         {
@@ -120,22 +120,22 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
                 await context.FindOffsetAsync(ReadPosition.CreateSourcePartition(stored.Series), cancellation));
         }
 
-        ReportForeignObjects(others);
+        ReportForeignObjects(foreignObjects);
         return objects;
     }
 
     /// <summary>
-    /// Only the first task reports them. An earlier run has reported those that are older than the objects that it has
-    /// read.
+    /// Reports new objects that do not follow the sink's naming scheme. Only task 0 reports them. After a restart,
+    /// objects older than the newest object read are skipped, because an earlier run has reported them.
     /// </summary>
-    private void ReportForeignObjects(List<ListedObject> others)
+    private void ReportForeignObjects(List<ListedObject> foreignObjects)
     {
         var readUntil = _foreignNames is null
             ? Positions.Values.Select(position => position.Written).DefaultIfEmpty().Max()
             : 0;
-        var added = others.FindAll(
+        var added = foreignObjects.FindAll(
             other => _foreignNames?.Contains(other.Name) != true && other.Written.ToUnixTimeMilliseconds() > readUntil);
-        _foreignNames = [.. others.Select(other => other.Name)];
+        _foreignNames = [.. foreignObjects.Select(other => other.Name)];
         if (added.Count > 0 && _share.TaskIndex == 0)
         {
             context.ReportDropped(

@@ -3,23 +3,23 @@ namespace Milena.Connectors.S3;
 /// <summary>How far the objects of one partition in one folder have been read. It is the source offset.</summary>
 /// <param name="Object">The offset in the name of the object that was read last.</param>
 /// <param name="Next">
-/// That offset plus the records read. A record counts as its object's offset plus its index, which is never more than
-/// its true offset. So a record that counts less than this has been read, also if a sink has written it into a second
-/// object after a crash.
+/// <paramref name="Object"/> plus the number of records read. A record's offset is estimated as its object's offset
+/// plus its index, which never exceeds its real offset. A record whose estimate is below this value has been read, even
+/// if the sink wrote it into a second object after a crash.
 /// </param>
 /// <param name="Written">
-/// The newest time of the objects that are read to their end, in milliseconds. An object that is newer was replaced.
+/// The latest modification time among the fully read objects, in milliseconds. If one of them now has a later time, it was replaced.
 /// </param>
 /// <param name="IsDone">Whether <paramref name="Object"/> is read to its end.</param>
 internal sealed record ReadPosition(long Object, long Next, long Written, bool IsDone)
 {
-    public static readonly ReadPosition Start = new(0, 0, 0, false);
+    public static readonly ReadPosition Start = new(Object: 0, Next: 0, Written: 0, IsDone: false);
 
     private const string SeriesName = "objects";
 
     public static Dictionary<string, object?> CreateSourcePartition(string series) => new() { [SeriesName] = series };
 
-    /// <exception cref="ConnectException">It is no offset of this connector.</exception>
+    /// <exception cref="ConnectException">The offset is not valid for this connector.</exception>
     public static ReadPosition FromOffset(IReadOnlyDictionary<string, object?>? offset)
     {
         if (offset is null)
@@ -53,7 +53,7 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
             new("""An offset names the object to begin with by the number in its name, such as {"object": 1000}.""");
     }
 
-    /// <exception cref="ConnectException">A task could not continue from there.</exception>
+    /// <exception cref="ConnectException">The partition or the offset is invalid.</exception>
     public static void Check(
         IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
@@ -80,9 +80,11 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
     }
 
     /// <summary>The position at the end of an object.</summary>
-    public ReadPosition AdvancePast(SinkObject stored) =>
-        new(Math.Max(Object, stored.Offset), Next, Math.Max(Written, stored.Written), IsDone
-            || stored.Offset >= Object);
+    public ReadPosition AdvancePast(SinkObject stored) => new(
+        Object: Math.Max(Object, stored.Offset),
+        Next: Next,
+        Written: Math.Max(Written, stored.Written),
+        IsDone: IsDone || stored.Offset >= Object);
 
     public Dictionary<string, object?> ToOffset() =>
         new() { ["object"] = Object, ["offset"] = Next, ["written"] = Written, ["done"] = IsDone };

@@ -8,9 +8,9 @@ namespace Milena.Connectors.S3;
 /// The objects that a sink has written for a range of records: their values, and optionally their keys and headers.
 /// </summary>
 /// <param name="Series">
-/// The name up to the offset. The objects of a series appear in the order of their offsets.
+/// The name prefix before the offset, shared by one partition's objects in one folder. The objects of a series are written in offset order.
 /// </param>
-/// <param name="Offset">That of the first record.</param>
+/// <param name="Offset">The offset of the first record.</param>
 /// <param name="Values">Null for tombstones.</param>
 internal sealed record SinkObject(
     string Topic,
@@ -21,14 +21,14 @@ internal sealed record SinkObject(
     SinkObjectPart? Keys,
     SinkObjectPart? Headers)
 {
-    /// <summary>The part that says how many records there are.</summary>
+    /// <summary>The part that determines the record count: the values, or the keys for tombstones.</summary>
     public SinkObjectPart Main => Values ?? Keys!;
 
-    /// <summary>In milliseconds since 1970.</summary>
+    /// <summary>When the main part was written, in milliseconds since 1970.</summary>
     public long Written => Main.Listed.Written.ToUnixTimeMilliseconds();
 }
 
-/// <param name="Format">The name of its class, such as <see cref="FormatConfig.Json"/>.</param>
+/// <param name="Format">The name of the format class, such as <see cref="FormatConfig.Json"/>.</param>
 internal sealed record SinkObjectPart(ListedObject Listed, string Format, bool IsGzip);
 
 /// <summary>Finds the sink's objects in a listing, by the names that <see cref="ObjectNames"/> gives them.</summary>
@@ -52,12 +52,12 @@ internal sealed class SinkObjects
             _endings[$"{extension}.parquet"] = (FormatConfig.Parquet, false);
         }
 
-        var bytes = config.GetString(FormatConfig.BytesExtension);
-        if (!_endings.ContainsKey(bytes)
+        var bytesExtension = config.GetString(FormatConfig.BytesExtension);
+        if (!_endings.ContainsKey(bytesExtension)
             || SinkConfig.GetSimpleClassName(config.Find(FormatConfig.Values) ?? "") == FormatConfig.Bytes)
         {
-            _endings[bytes] = (FormatConfig.Bytes, IsGzip: false);
-            _endings[$"{bytes}.gz"] = (FormatConfig.Bytes, IsGzip: true);
+            _endings[bytesExtension] = (FormatConfig.Bytes, IsGzip: false);
+            _endings[$"{bytesExtension}.gz"] = (FormatConfig.Bytes, IsGzip: true);
         }
 
         var root = config.GetString(SinkConfig.TopicsDir).Trim();
@@ -70,14 +70,15 @@ internal sealed class SinkObjects
         _topics = config.GetList(SourceConfig.Topics);
         Prefixes = _topics.Count > 0 ? [.. _topics.Distinct().Select(topic => root + topic + delimiter)] : [root];
         _tombstones = delimiter + config.GetString(SinkConfig.TombstoneFolder) + delimiter;
-        var inPath = Regex.Escape(delimiter);
-        var inName = Regex.Escape(config.GetString(SinkConfig.FileDelimiter));
+        var directoryDelimiter = Regex.Escape(delimiter);
+        var fileDelimiter = Regex.Escape(config.GetString(SinkConfig.FileDelimiter));
 
-        // The delimiter of folders may be a letter of the topic. The end of the name has the topic too, unless a
-        // transform has renamed it.
-        var folder = $@"((?<topic>[A-Za-z0-9._-]+){inPath}.*{inPath}\k<topic>|(?<topic>[A-Za-z0-9._-]+?){inPath}.*)";
+        // A name looks like topics/orders/partition=0/orders+0+0000000042.keys.json. The directory delimiter may also
+        // occur inside a topic name, so prefer a match in which the file name repeats the topic. The second alternative
+        // is for a topic that a transform has renamed.
+        var folder = $@"((?<topic>[A-Za-z0-9._-]+){directoryDelimiter}.*{directoryDelimiter}\k<topic>|(?<topic>[A-Za-z0-9._-]+?){directoryDelimiter}.*)";
         _namePattern = new Regex(
-            $"^(?<series>{Regex.Escape(root)}{folder}{inName}(?<partition>[0-9]{{1,9}}){inName})"
+            $"^(?<series>{Regex.Escape(root)}{folder}{fileDelimiter}(?<partition>[0-9]{{1,9}}){fileDelimiter})"
                 + $@"0*(?<offset>[0-9]{{1,18}})(?<part>\.keys|\.headers)?(?<ending>{string.Join('|', _endings.Keys.Select(Regex.Escape))})$",
             RegexOptions.ExplicitCapture);
     }
@@ -85,13 +86,13 @@ internal sealed class SinkObjects
     /// <summary>The prefixes under which objects are listed.</summary>
     public IReadOnlyList<string> Prefixes { get; }
 
-    /// <returns>The objects in the order of their offsets, and those whose names are none of the sink's.</returns>
+    /// <returns>The sink's objects in offset order, and the objects that do not follow its naming scheme.</returns>
     public (List<SinkObject> Objects, List<ListedObject> Others) ClassifyListing(IEnumerable<ListedObject> listing)
     {
         var found = new Dictionary<(string, long), SinkObject>();
         var others = new List<ListedObject>();
-        // Where a sink has written the same records again in another format, the newer object counts. Folders are
-        // listed without bytes.
+        // Skip empty entries, which are folders. Process the oldest first, so that the newer object wins if a sink has
+        // rewritten the same records in another format.
         foreach (var listed in listing.Where(listedObject => listedObject.Size > 0)
             .OrderBy(listedObject => listedObject.Written))
         {
@@ -112,7 +113,7 @@ internal sealed class SinkObjects
             found[(series, offset)] = name["part"].Value switch
             {
                 ".keys" => stored with { Keys = part },
-                // Headers are never written as bytes, even where the user reads lines of JSON as such.
+                // The sink never writes headers in the bytes format, so parse them as JSON even if .json values are read as bytes.
                 ".headers" when format == FormatConfig.Bytes =>
                     stored with { Headers = part with { Format = FormatConfig.Json } },
                 ".headers" => stored with { Headers = part },
@@ -129,7 +130,7 @@ internal sealed class SinkObjects
     private bool IsWanted(SinkObject stored) => _topics.Count == 0 || _topics.Contains(stored.Topic);
 
     /// <summary>
-    /// Keys without values in another folder are no tombstones: their values were deleted, or have an unknown ending.
+    /// A keys object without values holds tombstones only if it is in the tombstone folder. Elsewhere, its values object was deleted or has an unknown extension.
     /// </summary>
     private bool HasRecords(SinkObject stored) =>
         stored.Values is not null

@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>The settings of the source. Those that say how objects are named are the sink's own.</summary>
+/// <summary>The source's settings. The settings for object names are shared with the sink.</summary>
 internal static class SourceConfig
 {
     public const string Topics = "restore.topics";
@@ -12,7 +12,7 @@ internal static class SourceConfig
     public const string Share = "task.share";
 
     /// <summary>
-    /// Settings of Confluent's sources that have no effect here, because the names of the objects tell all that is
+    /// Settings of Confluent's sources that are ignored, because the object names provide all the information that is
     /// needed.
     /// </summary>
     public static readonly IReadOnlyList<string> WithoutEffect =

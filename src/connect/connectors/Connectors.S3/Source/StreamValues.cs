@@ -7,10 +7,10 @@ namespace Milena.Connectors.S3;
 /// <summary>Reads the formats in which one value follows the other.</summary>
 internal static class StreamValues
 {
-    /// <summary>The longest line or piece of bytes.</summary>
+    /// <summary>The maximum size of one record.</summary>
     private const int MaxBytes = 128 << 20;
 
-    /// <summary>A double holds every number of so many characters.</summary>
+    /// <summary>A double preserves all digits of a number with at most this many characters.</summary>
     private const int SafeLength = 15;
 
     private static readonly JsonDocumentOptions JsonOptions = new() { MaxDepth = PlainJson.WriterOptions.MaxDepth };
@@ -47,7 +47,7 @@ internal static class StreamValues
         }
     }
 
-    /// <returns>Each piece is valid until the next one is asked for.</returns>
+    /// <returns>The pieces between separators. They share a buffer, so each is valid only until the next is read.</returns>
     private static IEnumerable<ReadOnlyMemory<byte>> SplitStream(Stream content, byte[] separator)
     {
         var buffer = new byte[StagingArea.BlockBytes];

@@ -31,7 +31,7 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
         }
     }
 
-    /// <summary>Nothing may be written while it is read.</summary>
+    /// <summary>Opens a stream over the bytes. Do not call <see cref="Write"/> while the stream is in use.</summary>
     public Stream OpenRead() => new Reader(this);
 
     public void Dispose()

@@ -6,7 +6,7 @@ namespace Milena.Connectors.S3;
 /// <summary>
 /// Keeps the bytes of objects that are not complete: up to a limit in memory, and beyond it in one temporary file.
 /// </summary>
-/// <remarks>Written by one thread at a time. Several may read.</remarks>
+/// <remarks>Supports one writer at a time, and concurrent readers.</remarks>
 internal sealed class StagingArea(long memoryLimit) : IDisposable
 {
     public const int BlockBytes = 32 * 1024;
@@ -21,7 +21,7 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
     /// <summary>The bytes of full blocks in the file.</summary>
     public long InFile => _fileEnd - ((long)_freePositions.Count * BlockBytes);
 
-    /// <summary>Takes over a full block of the shared array pool.</summary>
+    /// <summary>Takes ownership of a full block that was rented from the shared array pool.</summary>
     public StagedBlock StoreBlock(byte[] block)
     {
         if (InMemory + BlockBytes <= memoryLimit)

@@ -77,7 +77,7 @@ internal sealed class AzureKind() : StoreKind("azblob")
         }
         else if (ReadSettings(config).FindProblem(Names) is { } problem)
         {
-            // Each sentence names the setting to change.
+            // The message names the faulty setting, so report the problem under that setting.
             var named = Array.Find([Container, Account], name => problem.Contains(name, StringComparison.Ordinal));
             yield return new ConfigProblem(named ?? Key, problem);
         }

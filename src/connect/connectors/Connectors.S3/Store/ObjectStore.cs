@@ -13,14 +13,14 @@ internal sealed partial class ObjectStore(ConfigValues config, StoreKind kind, I
 
     public Bucket Bucket { get; } = kind.Open(config);
 
-    /// <summary>The bucket and its store, for the beginning of a sentence.</summary>
+    /// <summary>Names the bucket and its store, capitalized for the start of a message.</summary>
     public string Where => Capitalize(Bucket.Where);
 
     public static string Capitalize(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..]}";
 
     public ObjectUpload Upload(string key, long expectedBytes) => Bucket.Upload(key, _partBytes, expectedBytes);
 
-    /// <summary>Removes the parts of an object that a crash left incomplete, if the store lists them.</summary>
+    /// <summary>Aborts the incomplete multipart uploads that a crash left for an object, if the store can list them.</summary>
     /// <exception cref="StoreException">The store is unavailable or overloaded.</exception>
     public async Task RemovePartsAsync(string key, CancellationToken cancellation)
     {

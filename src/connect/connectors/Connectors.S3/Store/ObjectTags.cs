@@ -4,7 +4,7 @@ using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>Tags the objects of S3 with what is in them.</summary>
+/// <summary>Tags S3 objects with their offset range, their record count and the configured tags.</summary>
 internal sealed partial class ObjectTags
 {
     private readonly List<KeyValuePair<string, string>> _configuredTags;
@@ -19,7 +19,7 @@ internal sealed partial class ObjectTags
         _log = log;
     }
 
-    /// <returns>Null where no tags are wanted.</returns>
+    /// <returns>Null if tagging is disabled.</returns>
     public static ObjectTags? From(ConfigValues config, ILogger log) =>
         config.GetBoolean(StoreConfig.Tagging) ? new ObjectTags(config, log) : null;
 

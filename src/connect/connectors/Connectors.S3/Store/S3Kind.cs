@@ -2,7 +2,7 @@ using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;
 
-/// <summary>S3, and the stores that speak its protocol.</summary>
+/// <summary>Amazon S3 and S3-compatible stores.</summary>
 /// <param name="reads">
 /// Whether the connector is the source, which needs other rights and has no settings for writing.
 /// </param>

@@ -5,10 +5,10 @@ using Milena.ObjectStorage;
 namespace Milena.Connectors.S3;
 
 /// <summary>
-/// What differs between the connectors of S3, Azure and Google: the names of settings, and the bucket that they
-/// describe.
+/// Encapsulates the differences between the S3, Azure and Google connectors: their setting names, and how a bucket is
+/// opened from those settings.
 /// </summary>
-/// <param name="prefix">What the store's own settings begin with, without the dot.</param>
+/// <param name="prefix">The prefix of the store-specific settings, without the dot.</param>
 internal abstract class StoreKind(string prefix)
 {
     public const string Url = "store.url";
@@ -54,11 +54,11 @@ internal abstract class StoreKind(string prefix)
     /// <summary>The connection settings, which sinks and sources share.</summary>
     public IEnumerable<ConfigKey> Keys()
     {
-        var own = OwnKeys().ToList();
-        var group = own[0].Group;
+        var storeKeys = OwnKeys().ToList();
+        var group = storeKeys[0].Group;
         return
         [
-            .. own,
+            .. storeKeys,
             new(Retries, ConfigType.Int, "How often a request is repeated before the connector makes a longer pause.")
             {
                 Default = "3", Group = group, FindProblem = ConfigChecks.AtLeast(0)
@@ -88,8 +88,8 @@ internal abstract class StoreKind(string prefix)
     ];
 
     /// <summary>
-    /// Checks the store's settings in combination. If neither they nor the others have a problem, asks whether the
-    /// bucket exists.
+    /// Validates the store's settings together. If they are valid and <paramref name="others"/> has no problems either,
+    /// checks that the bucket exists.
     /// </summary>
     public async ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, IEnumerable<ConfigProblem> others, CancellationToken cancellation)
@@ -130,11 +130,12 @@ internal abstract class StoreKind(string prefix)
     protected static string? FindNonEmpty(ConfigValues config, string name) =>
         config.Find(name) is { Length: > 0 } value ? value : null;
 
+    /// <summary>The settings that are specific to this store.</summary>
     protected abstract IEnumerable<ConfigKey> OwnKeys();
 
     protected abstract IEnumerable<ConfigProblem> FindProblems(ConfigValues config);
 
-    /// <summary>Adds what all stores have.</summary>
+    /// <summary>Applies the URL, proxy, retry and timeout settings, which all stores share.</summary>
     protected T WithCommonSettings<T>(T settings, ConfigValues config)
         where T : BucketSettings
     {

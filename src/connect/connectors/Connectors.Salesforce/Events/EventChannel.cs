@@ -2,16 +2,18 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <param name="ReplayId">Opaque: it is sent back as it came.</param>
+/// <param name="ReplayId">An opaque event position, which is sent back to Salesforce unchanged.</param>
 internal readonly record struct ChannelEvent(JsonElement Data, JsonElement ReplayId);
 
 /// <summary>
 /// Subscribes to one channel with CometD long polling, and continues after the last event after each interruption.
 /// </summary>
+/// <param name="start">The replay id to start from.</param>
+/// <param name="startAgain">Returns the replay id to use if Salesforce no longer accepts the current one.</param>
 internal sealed class EventChannel(
     SalesforceClient client, string channel, JsonElement start, Func<JsonElement> startAgain)
 {
-    /// <summary>Salesforce serves a poll without events after 110 s.</summary>
+    /// <summary>Longer than the 110 s after which Salesforce answers a poll that has no events.</summary>
     private static readonly TimeSpan MaxPoll = TimeSpan.FromSeconds(130);
 
     private JsonElement _replayId = start;
@@ -20,7 +22,7 @@ internal sealed class EventChannel(
 
     public static JsonElement CreateReplayId(int value) => JsonSerializer.SerializeToElement(value);
 
-    /// <summary>The next events; none when there were none for a while.</summary>
+    /// <summary>Returns the next events, or an empty list if the long poll ends without any.</summary>
     /// <exception cref="RetriableException">Salesforce is unavailable, or asks for a new connection.</exception>
     /// <exception cref="ConnectException">There is no such channel, or the user may not read it.</exception>
     public async Task<IReadOnlyList<ChannelEvent>> ReadAsync(CancellationToken cancellation)
@@ -133,6 +135,7 @@ internal sealed class EventChannel(
                 return TakeEvents(response);
             }
 
+            // Replace an expired replay id. The special ids -1 (new events) and -2 (all events) cannot expire.
             var error = GetErrorText(reply);
             if (error.Contains("replayId", StringComparison.OrdinalIgnoreCase)
                 && _replayId.ToString() is not ("-1" or "-2"))

@@ -26,7 +26,7 @@ public abstract class EventSourceConnector : SourceConnector
         return Task.CompletedTask;
     }
 
-    /// <summary>One task: a channel's events come in their order.</summary>
+    /// <summary>Returns a single task configuration, because a channel's events must be read in order.</summary>
     public sealed override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>
         new([_settings]);
@@ -49,7 +49,7 @@ public abstract class EventSourceConnector : SourceConnector
 }
 
 /// <summary>
-/// Brings the changes of Salesforce records into topics, soon after they happen (Change Data Capture).
+/// Streams changes to Salesforce records into topics, using Change Data Capture.
 /// </summary>
 [Plugin("io.confluent.salesforce.SalesforceCdcSourceConnector")]
 public sealed class SalesforceCdcSourceConnector : EventSourceConnector
@@ -78,7 +78,7 @@ public sealed class SalesforceCdcSourceConnector : EventSourceConnector
     }
 }
 
-/// <summary>Brings platform events into topics.</summary>
+/// <summary>Streams Salesforce platform events into topics.</summary>
 [Plugin("io.confluent.salesforce.SalesforcePlatformEventSourceConnector")]
 public sealed class SalesforcePlatformEventSourceConnector : EventSourceConnector
 {
@@ -97,7 +97,7 @@ public sealed class SalesforcePlatformEventSourceConnector : EventSourceConnecto
         ($"/event/{config.GetString(EventKeys.PlatformEvent)}", config.GetString(EventKeys.PlatformEvent));
 }
 
-/// <summary>Brings the notifications of a PushTopic into topics.</summary>
+/// <summary>Streams the notifications of a Salesforce PushTopic into topics.</summary>
 [Plugin("io.confluent.salesforce.SalesforcePushTopicSourceConnector")]
 public sealed class SalesforcePushTopicSourceConnector : EventSourceConnector
 {

@@ -2,8 +2,8 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Brings the events of one channel into a topic.</summary>
-/// <param name="findChannel">The channel's path, and what its events are called.</param>
+/// <summary>Streams the events of one channel into a topic.</summary>
+/// <param name="findChannel">Returns the channel's path and the name of its event type.</param>
 internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path, string Name)> findChannel) : SourceTask
 {
     private const string StatusSubject = "Salesforce";

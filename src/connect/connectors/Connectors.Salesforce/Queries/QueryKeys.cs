@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>The settings of the source that asks for records.</summary>
+/// <summary>The settings of the source that polls with SOQL queries.</summary>
 internal static class QueryKeys
 {
     public const string Since = "salesforce.since";

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Makes the queries for one type of records, and reads their responses.</summary>
+/// <summary>Builds the queries for one Salesforce object type, and converts their results to records.</summary>
 internal sealed class RecordReader
 {
     private const string ModifiedField = "SystemModstamp";
@@ -16,7 +16,7 @@ internal sealed class RecordReader
     private readonly Schema _schema;
     private readonly IReadOnlyDictionary<string, object?> _partition;
 
-    /// <exception cref="ConnectException">The type lacks what is needed.</exception>
+    /// <exception cref="ConnectException">The object type lacks a configured field or SystemModstamp.</exception>
     public RecordReader(ConfigValues config, ObjectType type, IReadOnlyDictionary<string, object?> partition)
     {
         _config = config;

@@ -1,6 +1,6 @@
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Asks Salesforce for new, changed and deleted records of one type.</summary>
+/// <summary>Polls Salesforce for new, changed and deleted records of one object type.</summary>
 [Plugin("io.confluent.connect.salesforce.SalesforceBulkApiSourceConnector")]
 public sealed class SalesforceQuerySourceConnector : SourceConnector
 {
@@ -18,7 +18,7 @@ public sealed class SalesforceQuerySourceConnector : SourceConnector
         return Task.CompletedTask;
     }
 
-    /// <summary>One task: the changes are read in their order.</summary>
+    /// <summary>Returns a single task configuration, because changes must be read in order.</summary>
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>
         new([_settings]);

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>
-/// Asks for the records that have changed, in the order of their changes. Each call reads one page of a response.
+/// Queries changed records in order of modification time. Each poll reads one page of the result.
 /// </summary>
 internal sealed class SalesforceQuerySourceTask : SourceTask
 {
@@ -44,10 +44,10 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var wait = _dueAt - Environment.TickCount64;
-        if (wait > 0)
+        var waitMs = _dueAt - Environment.TickCount64;
+        if (waitMs > 0)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(wait, MaxWaitMs)), cancellation);
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(waitMs, MaxWaitMs)), cancellation);
             return [];
         }
 
@@ -94,7 +94,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
         {
             try
             {
-                response = await _client.SendAsync(HttpMethod.Get, _nextPage, null, cancellation);
+                response = await _client.SendAsync(HttpMethod.Get, _nextPage, body: null, cancellation);
             }
             catch (SalesforceException e) when (e.Code == "INVALID_QUERY_LOCATOR")
             {
@@ -130,7 +130,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
     {
         try
         {
-            return await _client.CallAsync(HttpMethod.Get, path, null, cancellation);
+            return await _client.CallAsync(HttpMethod.Get, path, body: null, cancellation);
         }
         catch (SalesforceException e) when (e.Status is UriTooLong or HeadersTooLarge)
         {

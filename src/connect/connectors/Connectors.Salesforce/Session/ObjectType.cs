@@ -10,7 +10,7 @@ internal sealed record ObjectField(string Name, string Type, bool IsCreatable, b
     public bool IsQueryable => Type is not ("address" or "location" or "base64" or "complexvalue");
 }
 
-/// <summary>A type of records with its fields, as Salesforce describes it.</summary>
+/// <summary>A Salesforce object type and its fields, as returned by the describe API.</summary>
 internal sealed class ObjectType
 {
     public const string ObjectTypeField = "_ObjectType";
@@ -57,7 +57,7 @@ internal sealed class ObjectType
             new Field(EventTypeField, Schema.String.Optional())
         ]);
 
-    /// <exception cref="DataException">The value is not what the description says.</exception>
+    /// <exception cref="DataException">The value does not match the field's type.</exception>
     public static object? Read(ObjectField field, JsonElement json)
     {
         try
@@ -80,8 +80,8 @@ internal sealed class ObjectType
         }
     }
 
-    /// <summary>Salesforce writes <c>2026-01-31T12:00:00.000+0000</c>.</summary>
-    /// <exception cref="FormatException">It is no time.</exception>
+    /// <summary>Parses a time in Salesforce's format, such as <c>2026-01-31T12:00:00.000+0000</c>.</summary>
+    /// <exception cref="FormatException">The text is not a valid time.</exception>
     public static DateTimeOffset ReadTime(string text) =>
         DateTimeOffset.ParseExact(
             text,

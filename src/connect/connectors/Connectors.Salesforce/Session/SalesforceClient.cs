@@ -66,16 +66,16 @@ internal sealed class SalesforceClient : IDisposable
         return _version!;
     }
 
-    /// <param name="path">Below the version of the API: <c>sobjects/Lead/describe</c>.</param>
+    /// <param name="path">The path relative to the versioned API root, such as <c>sobjects/Lead/describe</c>.</param>
     /// <inheritdoc cref="SendAsync"/>
     public async Task<JsonDocument> CallAsync(
         HttpMethod method, string path, object? body, CancellationToken cancellation) =>
         await SendAsync(method, $"/services/data/v{await VersionAsync(cancellation)}/{path}", body, cancellation);
 
     /// <param name="path">The path from the server's root.</param>
-    /// <param name="timeout">Null for the usual one.</param>
+    /// <param name="timeout">Null to use the configured timeout.</param>
     /// <exception cref="RetriableException">Salesforce is unavailable or busy.</exception>
-    /// <exception cref="SalesforceException">It refuses the request.</exception>
+    /// <exception cref="SalesforceException">Salesforce rejected the request.</exception>
     public async Task<JsonDocument> SendAsync(
         HttpMethod method, string path, object? body, CancellationToken cancellation, TimeSpan? timeout = null)
     {

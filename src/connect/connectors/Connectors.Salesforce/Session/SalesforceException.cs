@@ -2,8 +2,8 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>Salesforce refuses a request.</summary>
-/// <param name="code">Such as <c>INVALID_FIELD</c>; empty where there is none.</param>
+/// <summary>Thrown when Salesforce rejects a request.</summary>
+/// <param name="code">The error code, such as <c>INVALID_FIELD</c>. Empty if the response has none.</param>
 internal sealed class SalesforceException(int status, string code, string message, TimeSpan retryAfter = default)
     : ConnectException(message)
 {
@@ -13,7 +13,7 @@ internal sealed class SalesforceException(int status, string code, string messag
 
     public string Code => code;
 
-    /// <summary>Whether the request may work later as it is.</summary>
+    /// <summary>Whether retrying the same request later may succeed.</summary>
     public bool IsTransient => HttpRetry.IsTemporary(status)
         || code is "REQUEST_LIMIT_EXCEEDED" or "SERVER_UNAVAILABLE" or "UNABLE_TO_LOCK_ROW" or "STORAGE_LIMIT_EXCEEDED"
             or "INSERT_UPDATE_DELETE_NOT_ALLOWED_DURING_MAINTENANCE";

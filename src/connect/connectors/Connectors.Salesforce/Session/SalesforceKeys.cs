@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>The settings that all connectors here have, by the names of Confluent's.</summary>
+/// <summary>The settings that all Salesforce connectors share. The names match Confluent's connectors.</summary>
 internal static class SalesforceKeys
 {
     public const string Instance = "salesforce.instance";

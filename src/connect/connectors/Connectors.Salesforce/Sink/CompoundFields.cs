@@ -1,16 +1,16 @@
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>
-/// Change events nest the parts of names, addresses and geolocations. Salesforce takes these parts only as fields of
-/// their own.
+/// Flattens compound fields. Change events nest the components of names, addresses and geolocations, but Salesforce
+/// accepts writes to them only as separate top-level fields.
 /// </summary>
 /// <param name="ignored">
-/// Names of fields that are not written. That of a part may also be as in an event: <c>MailingAddress.City</c>.
+/// The names of fields that are not written. A component may also be named by its path in an event, such as <c>MailingAddress.City</c>.
 /// </param>
 internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string> ignored)
 {
     /// <summary>
-    /// Replaces each compound field with its parts. A part that the record also has by itself keeps that value.
+    /// Replaces each compound field with its components. If the record already has a component as a top-level field, that value is kept.
     /// </summary>
     /// <exception cref="DataException">A part has a value, and the type has no field for it.</exception>
     public void Flatten(Dictionary<string, object?> fields)

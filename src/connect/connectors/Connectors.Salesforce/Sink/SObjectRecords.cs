@@ -4,11 +4,11 @@ using System.Text.Json;
 
 namespace Milena.Connectors.Salesforce;
 
-/// <summary>A record as it is written.</summary>
+/// <summary>A write operation on one Salesforce record.</summary>
 /// <param name="Id">
-/// The id by which Salesforce finds the record: its own, or the external one. Null for new records.
+/// The Salesforce id or the external id that identifies the record. Null for an insert.
 /// </param>
-/// <param name="Fields">Without the id.</param>
+/// <param name="Fields">The field values to write, excluding the id.</param>
 internal sealed record SObjectChange(
     SinkRecord Record, SObjectOperation Operation, string? Id, IReadOnlyDictionary<string, object?> Fields);
 
@@ -105,6 +105,7 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
 
     private static object? ConvertValue(ObjectField field, object? value) => (field.Type, value) switch
     {
+        // A small number in a date field counts days since 1970; a larger one counts milliseconds.
         ("date", int or (long and < 1_000_000)) => FormatTime(field, ToDateTime(field, value, TimeSpan.TicksPerDay)),
         ("date" or "datetime", long) => FormatTime(field, ToDateTime(field, value, TimeSpan.TicksPerMillisecond)),
         ("date" or "datetime", DateTime time) => FormatTime(field, time),

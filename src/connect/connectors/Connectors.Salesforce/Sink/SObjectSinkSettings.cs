@@ -9,7 +9,7 @@ internal enum SObjectOperation
 }
 
 /// <summary>The settings of the sink.</summary>
-/// <param name="Operation">The operation for all records; null if each record names its own.</param>
+/// <param name="Operation">The operation for all records, or null if each record's event type determines it.</param>
 /// <param name="ExternalId">The field by which records are found; null for Salesforce's own id.</param>
 internal sealed record SObjectSinkSettings(
     string Object,
@@ -97,6 +97,6 @@ internal sealed record SObjectSinkSettings(
         };
     }
 
-    /// <summary>The operation for records that name none.</summary>
+    /// <summary>The default operation, for records that have no event type.</summary>
     public SObjectOperation Otherwise { get; private init; }
 }

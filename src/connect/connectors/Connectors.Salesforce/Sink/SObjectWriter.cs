@@ -5,10 +5,10 @@ namespace Milena.Connectors.Salesforce;
 /// <summary>Writes changes of one operation in one request. Each change succeeds or fails by itself.</summary>
 internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings settings, ObjectType type)
 {
-    /// <summary>Salesforce takes no more in one request.</summary>
+    /// <summary>Salesforce's limit for the number of records in one request.</summary>
     public const int MaxChanges = 200;
 
-    /// <returns>The error of each change; null where it has been written.</returns>
+    /// <returns>One entry per change: its error, or null if it succeeded.</returns>
     public async Task<IReadOnlyList<SalesforceException?>> WriteAsync(
         IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
     {
@@ -41,7 +41,7 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
             errorsByChange.TryGetValue(change, out var error) ? error : CreateNotFoundError(change);
     }
 
-    /// <param name="ids">Salesforce's own id for the id of each change.</param>
+    /// <param name="ids">Maps the id of each change to its Salesforce record id.</param>
     private async ValueTask<IReadOnlyList<SalesforceException?>> UpdateOrDeleteAsync(
         SObjectOperation operation,
         List<SObjectChange> changes,

@@ -16,7 +16,7 @@ internal sealed class ChangeSource(
     SnapshotProgress progress,
     Position? position) : IChangeSource
 {
-    /// <summary>How many tables without capture the status names.</summary>
+    /// <summary>The maximum number of uncaptured tables that the status lists by name.</summary>
     private const int MaxNamed = 10;
 
     private readonly Envelope _envelope = new(settings);
@@ -35,6 +35,7 @@ internal sealed class ChangeSource(
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
         Missed.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), findReason: null, cancellation);
 
+    /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
         if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
@@ -55,7 +56,7 @@ internal sealed class ChangeSource(
     public bool IsServerError(Exception error) => error is SqlException;
 
     /// <remarks>
-    /// A table may be dropped between the catalog's response and the query. The next try reads the catalog again.
+    /// A missing table is retriable: it may have been dropped after the catalog was read, and the retry reads the catalog again.
     /// </remarks>
     public ConnectException Explain(Exception error)
     {
@@ -68,7 +69,7 @@ internal sealed class ChangeSource(
         return new ConnectException(message, error);
     }
 
-    /// <summary>The connection ends with the sequence of <see cref="ReadAsync"/>.</summary>
+    /// <summary>Saves the position. The connection is closed when the enumeration of <see cref="ReadAsync"/> ends.</summary>
     public ValueTask DisposeAsync()
     {
         _position = _stream?.Position ?? _position;
@@ -84,12 +85,12 @@ internal sealed class ChangeSource(
 
     private bool NeedsSnapshot()
     {
-        var isBeginning = _position is null or { IsInSnapshot: true };
+        var isInitialSnapshotPending = _position is null or { IsInSnapshot: true };
         return settings.Snapshot switch
         {
             "no_data" or "schema_only" => false,
-            "always" => isBeginning || !_hasSnapshot,
-            _ => isBeginning,
+            "always" => isInitialSnapshotPending || !_hasSnapshot,
+            _ => isInitialSnapshotPending,
         };
     }
 
@@ -102,7 +103,7 @@ internal sealed class ChangeSource(
         var (end, _) = await catalog.FindEndAsync(cancellation);
         var captures = await catalog.ListAsync(cancellation);
         ReportUnreadTables(captures);
-        var next = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
+        var streamStart = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
         if (NeedsSnapshot())
         {
             // Replay the changes since an earlier position after the snapshot, so that rows deleted meanwhile are also
@@ -111,7 +112,7 @@ internal sealed class ChangeSource(
             {
                 if (await ChangeStream.FindGapAsync(catalog, captures, earlier, cancellation) is null)
                 {
-                    next = earlier with { IsInSnapshot = false };
+                    streamStart = earlier with { IsInSnapshot = false };
                 }
                 else
                 {
@@ -120,18 +121,18 @@ internal sealed class ChangeSource(
             }
 
             progress.Reset(ChunkSource.GetStartedInstances(captures).Select(ChunkSource.ToListedTable));
-            // Store the position before the first row: after a crash, it tells from where the rows that have arrived
-            // must be followed.
-            _position = next with { IsInSnapshot = true };
+            // Store the position before the first row. After a crash, changes to the rows that were already delivered
+            // must be replayed from this position.
+            _position = streamStart with { IsInSnapshot = true };
             yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
             var snapshot = new Snapshot(session, catalog, settings, _envelope, context);
-            await foreach (var record in snapshot.ReadAsync(captures, next, cancellation))
+            await foreach (var record in snapshot.ReadAsync(captures, streamStart, cancellation))
             {
                 yield return record;
             }
 
             _hasSnapshot = true;
-            _position = next;
+            _position = streamStart;
         }
 
         if (settings.Snapshot == "initial_only" || context.IsPreview)
@@ -139,7 +140,7 @@ internal sealed class ChangeSource(
             yield break;
         }
 
-        _position = (_position ?? next) with { IsInSnapshot = false };
+        _position = (_position ?? streamStart) with { IsInSnapshot = false };
         yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
         await using var chunks = new ChunkSource(open, settings, _envelope, delivered: () => _stream!.Position.Commit);
         await using var incremental = new IncrementalSnapshot(settings, _envelope, context, progress, chunks);

@@ -4,11 +4,11 @@ namespace Milena.Connectors.SqlServer;
 
 /// <summary>Merges the change tables into one sequence of records, in the order of commits.</summary>
 /// <remarks>
-/// It reads in rounds, each up to the last commit that the capture job has copied. The job writes all change tables in
-/// one transaction, so nothing appears below that commit later. A transaction that was read in part is read again from
-/// its start, and the known rows are dropped.
+/// The stream polls in rounds. A round reads all change tables up to the last commit that the capture job has copied.
+/// The job writes all change tables in one transaction, so no earlier change can appear later. A partly read
+/// transaction is reread from its start, and the rows already delivered are dropped.
 /// </remarks>
-/// <param name="reportTables">Gets the tables at each round.</param>
+/// <param name="reportTables">Called with the current tables at the start of each round.</param>
 internal sealed class ChangeStream(
     ISession session,
     Catalog catalog,
@@ -23,13 +23,13 @@ internal sealed class ChangeStream(
     /// <summary>The position after the last record that was returned.</summary>
     public Position Position { get; private set; } = from;
 
-    /// <summary>The position after the last round; null during a round. Another thread may ask.</summary>
+    /// <summary>The position after the last round, or null during a round. Safe to read from any thread.</summary>
     public Position? Rest => _idlePosition;
 
     /// <inheritdoc cref="IChangeSource.IsWithinChange"/>
     public bool IsWithinChange { get; private set; }
 
-    /// <summary>Whether the position was found valid.</summary>
+    /// <summary>Whether the start position has been validated and streaming has begun.</summary>
     public bool HasBegun { get; private set; }
 
     public async IAsyncEnumerable<SourceRecord> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -44,7 +44,7 @@ internal sealed class ChangeStream(
                 }
             }
 
-            // The end comes first: a change table that is missing in the later list has no rows up to it.
+            // Read the end LSN before listing the change tables. A change table created after the listing then has no rows up to that LSN.
             var (end, zone) = await catalog.FindEndAsync(cancellation);
             if (HasBegun && end == Position.Commit && Position.Within is null)
             {
@@ -69,7 +69,7 @@ internal sealed class ChangeStream(
         }
     }
 
-    /// <returns>Why the changes do not continue at a position; null if they do.</returns>
+    /// <returns>The reason why resuming from the position would miss changes, or null if there is no gap.</returns>
     public static async Task<string?> FindGapAsync(
         Catalog catalog, Captures captures, Position position, CancellationToken cancellation)
     {
@@ -104,9 +104,9 @@ internal sealed class ChangeStream(
             if (transaction is not null && !continuesTransaction)
             {
                 var after = new Position(transaction.Commit) { Tables = Position.Tables };
-                if (settings.HasTransactions && transaction.Records.End(after.ToOffset()) is { } mark)
+                if (settings.HasTransactions && transaction.Records.End(after.ToOffset()) is { } endMarker)
                 {
-                    yield return mark;
+                    yield return endMarker;
                 }
 
                 Position = after;
@@ -129,8 +129,8 @@ internal sealed class ChangeStream(
             readersToAdvance.Add(head.Reader);
         }
 
-        // Takes the next change of each waiting reader. A page counts only if the catalog is the same after it was
-        // read.
+        // Enqueues the next change of each waiting reader. Returns false if the capture instances changed while pages
+        // were fetched, because those pages cannot be trusted.
         async ValueTask<bool> TryAdvanceReadersAsync()
         {
             if (readersToAdvance.FindAll(reader => reader.NeedsPage) is { Count: > 0 } needingPage)
@@ -165,10 +165,10 @@ internal sealed class ChangeStream(
     /// </summary>
     private IEnumerable<SourceRecord> DeliverChange(OpenTransaction transaction, Change change)
     {
-        // The records of a repeated row are made and dropped, so that the later ones have their right places in the
-        // transaction.
+        // Build the records even if the row was already delivered, so that later records get the correct sequence
+        // numbers within the transaction.
         var records = transaction.Add(change, Position.ToOffset());
-        if (Position.Within is { } known && ChangePosition.Order.Compare(change.Place, known) <= 0)
+        if (Position.Within is { } lastDelivered && ChangePosition.Order.Compare(change.Place, lastDelivered) <= 0)
         {
             yield break;
         }
