@@ -12,7 +12,7 @@ namespace Milena.Client.Sql;
 /// <param name="isOwned">Whether the HTTP client is disposed with this connection.</param>
 internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 {
-    /// <summary>A line of JSON for each row.</summary>
+    /// <summary>The media type of responses that have one line of JSON per row.</summary>
     public const string Delimited = "application/vnd.ksqlapi.delimited.v1";
 
     public const string KsqlJson = "application/vnd.ksql.v1+json";
@@ -26,11 +26,11 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     private long _lastCommand = -1;
 
     /// <summary>
-    /// The number of the last statement that changed something. Later ones wait for it, on whatever node they arrive.
+    /// The sequence number of the last statement that changed something. It is sent with later statements, so that the node which receives them waits for that change first.
     /// </summary>
     public long LastCommand => Interlocked.Read(ref _lastCommand);
 
-    /// <summary>The columns of streams and tables that rows were written into.</summary>
+    /// <summary>Caches the column descriptions of the streams and tables that this client has inserted into.</summary>
     public ConcurrentDictionary<string, JsonElement> Fields { get; } = new();
 
     /// <summary>
@@ -59,13 +59,13 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     public static HttpClient Open(string server)
     {
         var address = AddressOf(server);
-        var user = Uri.TryCreate(server, UriKind.Absolute, out var whole) ? Uri.UnescapeDataString(whole.UserInfo) : "";
+        var userInfo = Uri.TryCreate(server, UriKind.Absolute, out var serverUri) ? Uri.UnescapeDataString(serverUri.UserInfo) : "";
         var client = HttpClientFactory.CreateClient(
             new HttpHandlerOptions { FollowsRedirects = true, DrainsAbandonedResponses = false },
             new HttpClientOptions { BaseAddress = address });
-        if (user.Length > 0)
+        if (userInfo.Length > 0)
         {
-            var encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(user));
+            var encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(userInfo));
             client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", encoded);
         }
 
@@ -80,6 +80,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
         }
     }
 
+    /// <summary>Atomically raises <see cref="LastCommand"/> to the given sequence number.</summary>
     public void Executed(long command)
     {
         for (var seen = LastCommand; command > seen; seen = LastCommand)
@@ -168,6 +169,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     }
 
     /// <param name="error">An object with ksqlDB's <c>error_code</c> and <c>message</c>.</param>
+    /// <param name="before">A prefix for the exception's message.</param>
     public static SqlClientException ErrorOf(JsonElement error, string? before = null)
     {
         var errorCode = error.TryGetProperty("error_code", out var code) && code.TryGetInt32(out var number)
@@ -195,6 +197,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
         }
     }
 
+    /// <remarks>A ksqlDB error code is an HTTP status followed by two more digits.</remarks>
     private static SqlClientException CreateNotSqlServerError(HttpResponseMessage response) => new(
         (int)response.StatusCode * 100,
         $"{response.RequestMessage?.RequestUri} responds with status {(int)response.StatusCode}, and not as a SQL server does.");

@@ -7,8 +7,8 @@ namespace Milena.Client.Sql;
 internal sealed class Inserts(SqlClient client, Connection connection, string source)
 {
     /// <summary>
-    /// The limits of one request. Its acknowledgements fit into the buffers of any connection, so that neither side
-    /// blocks the other.
+    /// The maximum number of rows per request. The acknowledgements for that many rows fit into any connection's
+    /// buffers, so the server never blocks on writing them while the client is still sending.
     /// </summary>
     private const int MaxRows = 1000;
 
@@ -26,6 +26,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         {
             var next = enumerator.MoveNextAsync().AsTask();
             var isBatchFull = _rowsInBatch == MaxRows || _batch.WrittenCount >= MaxBytes;
+            // Also send if the next row is not ready, so that a slow producer does not delay the buffered rows.
             var shouldSend = isBatchFull || !next.IsCompleted;
             if (_rowsInBatch > 0 && shouldSend)
             {
@@ -102,7 +103,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
 
             if (acknowledged < _rowsInBatch)
             {
-                throw new SqlClientException(0, $"The server has acknowledged {acknowledged} of {_rowsInBatch} rows.");
+                throw new SqlClientException(errorCode: 0, $"The server has acknowledged {acknowledged} of {_rowsInBatch} rows.");
             }
         }
         catch (SqlClientException)
@@ -117,7 +118,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         _batch.ResetWrittenCount();
     }
 
-    /// <summary>Names the rejected row. The server counts from zero within a batch, users from one overall.</summary>
+    /// <summary>Identifies the rejected row. Converts the server's 0-based index within the batch to a 1-based number across all batches.</summary>
     private string FormatRowPrefix(JsonElement result)
     {
         if (result.TryGetProperty("seq", out var sequence) && sequence.TryGetInt64(out var indexInBatch))

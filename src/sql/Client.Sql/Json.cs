@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Milena.Client.Sql;
 
-/// <summary>Bodies of requests.</summary>
+/// <summary>Builds JSON request bodies.</summary>
 internal static class Json
 {
     /// <summary>Escapes only what JSON requires, because nothing here is embedded in HTML.</summary>

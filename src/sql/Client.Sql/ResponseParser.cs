@@ -97,7 +97,7 @@ internal static class ResponseParser
             GetText(info, "serverStatus"));
     }
 
-    /// <summary>A type as SQL writes it.</summary>
+    /// <summary>Formats a type in SQL syntax.</summary>
     public static string FormatType(JsonElement schema) => GetText(schema, "type") switch
     {
         "ARRAY" => $"ARRAY<{FormatType(GetPropertyOrDefault(schema, "memberSchema"))}>",
@@ -123,7 +123,7 @@ internal static class ResponseParser
         return default;
     }
 
-    /// <returns>Empty where there is none.</returns>
+    /// <returns>An empty string if the property is missing or null.</returns>
     public static string GetText(JsonElement value, string name) => GetTextOrNull(value, name) ?? "";
 
     private static string? GetTextOrNull(JsonElement value, string name)

@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Milena.Client.Sql;
 
-/// <summary>SQL over streams: queries, statements and inserts, on a server of Milena or ksqlDB.</summary>
+/// <summary>Runs streaming SQL queries, statements and inserts on a Milena or ksqlDB server.</summary>
 /// <remarks>
 /// One client can serve a whole application, from any number of threads. Wherever it takes SQL, an interpolated string
 /// inserts values safely: see <see cref="SqlStatement"/>. Calls fail with <see cref="SqlClientException"/> if the
@@ -16,7 +16,7 @@ public sealed class SqlClient : IDisposable
     private readonly Connection _connection;
     private readonly ImmutableDictionary<string, string> _properties;
 
-    /// <summary>A client with a connection of its own.</summary>
+    /// <summary>Creates a client that owns its HTTP connection.</summary>
     /// <param name="server">
     /// For example <c>http://localhost:8088</c>. It may contain a user name and a password.
     /// </param>
@@ -30,7 +30,7 @@ public sealed class SqlClient : IDisposable
     /// A client that uses the application's HTTP client, for authentication, certificates, or with
     /// <c>AddHttpClient</c>. The HTTP client is not disposed.
     /// </summary>
-    /// <param name="http">Has the server as its <see cref="HttpClient.BaseAddress"/>.</param>
+    /// <param name="http">An HTTP client whose <see cref="HttpClient.BaseAddress"/> is the server's address.</param>
     public SqlClient(HttpClient http)
         : this(new Connection(http, isOwned: false), ImmutableDictionary<string, string>.Empty)
     {
@@ -93,7 +93,7 @@ public sealed class SqlClient : IDisposable
     public Task CloseQueryAsync(string id, CancellationToken cancellation = default) =>
         _connection.CloseQueryAsync(id, cancellation);
 
-    /// <summary>The lines of <c>PRINT 'topic'</c>. They continue like the rows of a push query.</summary>
+    /// <summary>Returns the output lines of <c>PRINT 'topic'</c>. As with a push query, lines keep arriving until the caller stops reading.</summary>
     public async IAsyncEnumerable<string> PrintAsync(
         SqlStatement sql, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
@@ -151,8 +151,8 @@ public sealed class SqlClient : IDisposable
     /// Writes rows in order as they arrive, until the sequence ends. Rows that are available at the same time are sent
     /// together.
     /// </summary>
-    /// <returns>How many were written.</returns>
-    /// <exception cref="SqlClientException">A row was refused. Those before it are written.</exception>
+    /// <returns>The number of rows written.</returns>
+    /// <exception cref="SqlClientException">A row was rejected. The rows before it have been written.</exception>
     public Task<long> InsertAllAsync<T>(
         string source, IAsyncEnumerable<T> rows, CancellationToken cancellation = default) =>
         new Inserts(this, _connection, source).WriteAsync(rows, cancellation);
@@ -169,7 +169,7 @@ public sealed class SqlClient : IDisposable
     public async Task<IReadOnlyList<SqlTopic>> ListTopicsAsync(CancellationToken cancellation = default) =>
         ResponseParser.ParseTopics(await ExecuteAndGetPropertyAsync("LIST TOPICS;", "topics", cancellation));
 
-    /// <summary>The queries that run.</summary>
+    /// <summary>Lists the running queries.</summary>
     public async Task<IReadOnlyList<SqlRunningQuery>> ListQueriesAsync(CancellationToken cancellation = default) =>
         ResponseParser.ParseQueries(await ExecuteAndGetPropertyAsync("LIST QUERIES;", "queries", cancellation));
 
@@ -178,7 +178,7 @@ public sealed class SqlClient : IDisposable
     public async Task<SqlSourceDescription> DescribeAsync(string source, CancellationToken cancellation = default) =>
         ResponseParser.ParseSourceDescription(await DescribeAsJsonAsync(source, cancellation));
 
-    /// <summary>The server's version, and the cluster that it works for.</summary>
+    /// <summary>Returns the server's version and the id of its cluster.</summary>
     public async Task<SqlServerInfo> GetServerInfoAsync(CancellationToken cancellation = default) =>
         ResponseParser.ParseServerInfo(await _connection.GetAsync("info", cancellation));
 

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Milena.Client.Sql;
 
 /// <summary>A column of a stream, a table or the results of a query.</summary>
-/// <param name="Type">As SQL has it, such as <c>BIGINT</c> or <c>ARRAY&lt;STRING&gt;</c>.</param>
-/// <param name="IsKey">Whether it belongs to the key. Known of streams and tables, not of results.</param>
+/// <param name="Type">The SQL type, such as <c>BIGINT</c> or <c>ARRAY&lt;STRING&gt;</c>.</param>
+/// <param name="IsKey">Whether the column is part of the key. Set for streams and tables, but not for query results.</param>
 public sealed record SqlColumn(string Name, string Type, bool IsKey = false);
 
 /// <summary>The server's response to one statement.</summary>
@@ -12,7 +12,7 @@ public sealed record SqlColumn(string Name, string Type, bool IsKey = false);
 /// The kind of response, ksqlDB's <c>@type</c>, such as <c>currentStatus</c> or <c>streams</c>.
 /// </param>
 /// <param name="Statement">The statement, as the server understood it.</param>
-/// <param name="Message">A sentence for the user, where there is one.</param>
+/// <param name="Message">A message for the user, or null if there is none.</param>
 /// <param name="QueryId">The query that the statement has started.</param>
 /// <param name="Json">The whole response.</param>
 public sealed record SqlResult(string Type, string Statement, string? Message, string? QueryId, JsonElement Json);
@@ -37,7 +37,7 @@ public sealed record SqlSourceDescription(
     IReadOnlyList<string> WrittenBy);
 
 /// <summary>A topic of the cluster.</summary>
-/// <param name="Replicas">How many each partition has; the fewest, if they differ.</param>
+/// <param name="Replicas">The number of replicas per partition. If partitions differ, the lowest number.</param>
 public sealed record SqlTopic(string Name, int Partitions, int Replicas);
 
 /// <summary>A query that runs on the server.</summary>
@@ -47,5 +47,5 @@ public sealed record SqlTopic(string Name, int Partitions, int Replicas);
 public sealed record SqlRunningQuery(
     string Id, string Statement, string Type, string State, IReadOnlyList<string> Sinks);
 
-/// <summary>What a server says about itself.</summary>
+/// <summary>A server's version, identity and status.</summary>
 public sealed record SqlServerInfo(string Version, string ClusterId, string ServiceId, string Status);

@@ -25,8 +25,8 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
     public event Action<string>? Warned;
 
     /// <summary>
-    /// How many records the query has dropped because of an error, and the last cause; null for none. It is final when
-    /// all rows are read. ksqlDB sends no warnings.
+    /// A message with the number of records that the query has dropped because of errors, and the last cause. Null if
+    /// none were dropped. The message is final once all rows have been read. ksqlDB sends no warnings.
     /// </summary>
     public string? Warning { get; private set; }
 
@@ -36,7 +36,7 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
     /// <summary>The columns of the rows.</summary>
     public IReadOnlyList<SqlColumn> Columns { get; }
 
-    /// <summary>The rows, as they come. They can be read once.</summary>
+    /// <summary>Enumerates the rows as they arrive. They can be enumerated only once.</summary>
     /// <exception cref="SqlClientException">The query has failed.</exception>
     public async IAsyncEnumerator<SqlRow> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {

@@ -8,7 +8,7 @@ internal sealed class SqlScanner
     private char _previous;
     private char _beforeLast;
 
-    /// <summary>Where the next character belongs.</summary>
+    /// <summary>The lexical region that the scanner is currently in.</summary>
     public SqlRegion Place { get; private set; }
 
     /// <summary>The last character that is neither blank nor comment; '\0' before the first.</summary>

@@ -7,8 +7,8 @@ using System.Text;
 namespace Milena.Client.Sql;
 
 /// <summary>
-/// SQL that is sent to the server. Write it as an interpolated string: what stands in braces is put in as a value, and
-/// cannot become SQL.
+/// SQL that is sent to the server. Write it as an interpolated string: each expression in braces is inserted as an
+/// escaped value, which prevents SQL injection.
 /// <code>sql.QueryAsync($"SELECT * FROM widgets WHERE colour = {colour}")</code>
 /// </summary>
 /// <remarks>

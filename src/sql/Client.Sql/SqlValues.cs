@@ -138,7 +138,7 @@ internal static class SqlValues
         return JsonSerializer.Deserialize<T>(json.GetBuffer().AsSpan(0, (int)json.Length), Options)!;
     }
 
-    /// <summary>Writes a value with the names that the properties of its type have.</summary>
+    /// <summary>Copies a JSON value, renaming its fields to match the property names of the .NET type.</summary>
     private static void WriteWithPropertyNames(Utf8JsonWriter writer, JsonElement value, JsonTypeInfo type)
     {
         switch (value.ValueKind, type.Kind)
@@ -191,7 +191,7 @@ internal static class SqlValues
         return true;
     }
 
-    /// <summary>Writes an object with the names that the fields of a row or STRUCT have.</summary>
+    /// <summary>Copies a JSON object, renaming its properties to match the columns of a row or the fields of a STRUCT.</summary>
     /// <param name="formatName">
     /// Formats a name for the server, which converts column names to upper case, but not field names.
     /// </param>

@@ -35,7 +35,7 @@ public abstract class AggregateFunction<TValue, TState, TResult>
 /// <inheritdoc cref="AggregateFunction{TValue, TState, TResult}"/>
 public abstract class TableAggregateFunction<TValue, TState, TResult> : AggregateFunction<TValue, TState, TResult>
 {
-    /// <summary>Takes out a value that was added before.</summary>
+    /// <summary>Removes a previously added value from a group's state.</summary>
     /// <returns>The new state.</returns>
     public abstract TState Remove(TState state, TValue value);
 }

@@ -9,9 +9,9 @@ namespace Milena.Sql.Api;
 [AttributeUsage(AttributeTargets.Parameter | AttributeTargets.ReturnValue)]
 public sealed class SqlDecimalAttribute(int precision, int scale) : Attribute
 {
-    /// <summary>The number of all digits.</summary>
+    /// <summary>The total number of digits.</summary>
     public int Precision => precision;
 
-    /// <summary>The number of digits behind the point.</summary>
+    /// <summary>The number of digits after the decimal point.</summary>
     public int Scale => scale;
 }

@@ -4,7 +4,7 @@ using Milena.Sql.Server.Postgres;
 
 namespace Milena.Sql.Modules;
 
-/// <summary>Opens the SQL server to PostgreSQL's clients. The listener ends with that server.</summary>
+/// <summary>Adds a PostgreSQL protocol listener to the SQL server. The listener stops when that server stops.</summary>
 internal sealed class PostgresService(NodeContext node, PostgresSettings settings, SqlService sql)
     : OnDemandService(node, PostgresModule.Port)
 {

@@ -8,8 +8,8 @@ using Milena.Streams;
 namespace Milena.Sql.Modules;
 
 /// <summary>
-/// The role <c>sql</c>. It needs <see cref="SchemasModule"/>, and uses the node's Connect worker if that comes before
-/// it.
+/// The module for the role <c>sql</c>. It requires <see cref="SchemasModule"/>, and uses the node's Connect worker if
+/// that module was added earlier.
 /// </summary>
 public sealed class SqlModule : NodeModule
 {

@@ -9,7 +9,7 @@ using ResourceType = Milena.Metadata.Image.ConfigResourceType;
 
 namespace Milena.Sql.Modules;
 
-/// <summary>Runs SQL over the cluster's topics, and serves it by the HTTP interface of ksqlDB.</summary>
+/// <summary>Runs SQL over the cluster's topics, and exposes it through ksqlDB's HTTP API.</summary>
 internal sealed class SqlService(NodeContext node, SqlSettings settings, SchemasService schemas)
     : OnDemandService(node, SqlModule.Port)
 {
@@ -25,8 +25,8 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     public override TimeSpan DrainTimeout => TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Short if the drain has not finished: queries have had their time, and are now waiting for a cluster that is
-    /// gone.
+    /// The timeout is short if draining has not finished. In that case the queries have already used up the drain
+    /// timeout, and are waiting for a cluster that is no longer available.
     /// </summary>
     public override TimeSpan StopTimeout => TimeSpan.FromSeconds(_shutdown is { IsCompleted: false } ? 1 : 10);
 
@@ -43,7 +43,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
 
     public override Task StartAsync(CancellationToken stopping)
     {
-        // Mirrors use the settings also where SQL is switched off, so they are checked in any case.
+        // Validate the settings even if SQL is disabled, because mirrors also use them.
         if (settings.Values.Count > 0)
         {
             _ = ReadOptions();
@@ -61,8 +61,8 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     }
 
     /// <summary>
-    /// Stops the queries early, because they commit their offsets when they end. When all nodes stop at once, the last
-    /// one would later find neither coordinators nor enough replicas.
+    /// Stops the queries during the drain, because they commit their offsets when they stop. If all nodes shut down at
+    /// once, the last node would otherwise find no coordinator and too few replicas for that commit.
     /// </summary>
     protected override Task DrainServerAsync() => _shutdown ??= ShutDownServerAsync();
 
@@ -107,6 +107,7 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         StateDirectory = options.StateDirectory ?? Path.Combine(Node.Configuration.FirstDirectory, "sql-state"),
     };
 
+    /// <param name="changed">Called with the name of the changed topic, or with null if a broker's settings changed.</param>
     private void ObserveTopicSettings(Action<string?> changed) => Node.Broker?.Metadata.Observe(change =>
     {
         foreach (var resource in change.ChangedConfigs.Where(

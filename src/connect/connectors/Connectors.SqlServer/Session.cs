@@ -86,7 +86,7 @@ internal sealed class Session(SqlConnection connection) : ISession
                 yield return row;
             }
 
-            // Closing a reader hides errors that follow its rows.
+            // Consume the remaining results, because closing the reader would hide errors that come after the rows.
             while (await reader.NextResultAsync(cancellation))
             {
             }

@@ -2,7 +2,7 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.SqlServer;
 
-/// <summary>The settings, by the names of Debezium's connector and with its defaults.</summary>
+/// <summary>The connector's settings. Names and defaults match Debezium's connector.</summary>
 internal static class SqlServerConfig
 {
     public const string Databases = "database.names";

@@ -1,7 +1,7 @@
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>
-/// Brings each change of the rows of SQL Server's databases into topics, from the change tables that the server keeps.
+/// Captures row changes from SQL Server's change data capture (CDC) tables, and writes them to topics.
 /// </summary>
 [Plugin("io.debezium.connector.sqlserver.SqlServerConnector")]
 public sealed class SqlServerConnector : ChangeConnector

@@ -38,7 +38,7 @@ internal sealed class SqlServerSettings : ChangeSettings
 
     public SqlConnectionStringBuilder Connection { get; }
 
-    /// <summary>The snapshot's level, in the words of SQL.</summary>
+    /// <summary>The snapshot's isolation level in SQL syntax, such as READ COMMITTED.</summary>
     public string Isolation { get; }
 
     public TimeSpan PollInterval { get; }
@@ -47,7 +47,7 @@ internal sealed class SqlServerSettings : ChangeSettings
 
     private static string BuildDataSource(ConfigValues config)
     {
-        // The driver would ignore the instance beside a port.
+        // Omit the default port for a named instance, because the driver ignores the instance name if a port is given.
         var host = config.GetString(ChangeConfig.Host);
         var hasPort = config.Settings.ContainsKey(ChangeConfig.Port);
         if (config.Find(SqlServerConfig.Instance) is { Length: > 0 } instance && !hasPort)

@@ -10,7 +10,7 @@ internal sealed partial class PgCompiler
 {
     /// <summary>Compiles the call of a function that returns rows.</summary>
     /// <returns>
-    /// The type is that of one row's value. The value is an <c>IEnumerable&lt;object?&gt;</c>, or null for no rows.
+    /// An expression whose SQL type is that of a single row's value. It evaluates to an <c>IEnumerable&lt;object?&gt;</c>, or to null for no rows.
     /// </returns>
     public Compiled CompileTableFunction(Call call)
     {
@@ -42,6 +42,7 @@ internal sealed partial class PgCompiler
             throw SqlError.Of(SqlError.GroupingError, "aggregate functions are not allowed here");
         }
 
+        // DISTINCT, FILTER, ORDER BY and a * argument are valid only for aggregates.
         if (call is not { IsDistinct: false, Filter: null, OrderBy: [], Arguments: not [Star] })
         {
             throw SqlError.Of(SqlError.WrongObjectType, $"{name} is not an aggregate function");
@@ -133,7 +134,7 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>
-    /// Calls a function of ksqlDB or of a user. Such a function has its own meaning, and its own types.
+    /// Compiles a call to a ksqlDB or user-defined function. Such functions use ksqlDB's semantics and types, so the arguments are converted.
     /// </summary>
     private Compiled CompileKsqlCall(string name, Compiled[] arguments)
     {
@@ -261,7 +262,7 @@ internal sealed partial class PgCompiler
 
             try
             {
-                // Functions that escape or encode can double a text with each call.
+                // Check the result's size, because nested calls that escape or encode can double a string's length each time.
                 var value = body(call, argumentValues);
                 PgText.CheckLimit(value switch { string text => text.Length, byte[] data => data.Length, _ => 0 });
                 return value;

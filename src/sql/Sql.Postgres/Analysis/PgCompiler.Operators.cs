@@ -13,7 +13,7 @@ internal sealed partial class PgCompiler
     /// <exception cref="SqlException">The types have no such operator.</exception>
     public Compiled CompileOperator(string sign, Compiled left, Compiled right)
     {
-        // A comparison of rows has an operator for each field, also for nested ones.
+        // Charge the budget per operator: a row comparison compiles one operator for every field, including nested fields.
         StatementBudget.Step(Sizes.PlanNode);
         if (sign is "=" or "<>" or "<" or "<=" or ">" or ">=" or NotDistinct)
         {
@@ -30,14 +30,14 @@ internal sealed partial class PgCompiler
         return TryCompileOverload(sign, [left, right]) ?? throw CreateUndefinedOperatorError(sign, left, right);
     }
 
-    /// <summary>The type in which two values are compared or calculated with; null if there is none.</summary>
+    /// <summary>Finds the type to which both operands of a comparison or calculation are converted, or null if there is none.</summary>
     public static SqlType? FindCommonType(Compiled left, Compiled right)
     {
         var first = left.IsUntyped ? null : left.Type;
         var second = right.IsUntyped ? null : right.Type;
         if (first is null || second is null)
         {
-            // A literal is not cut to the length of a "char".
+            // Compare with the one-character type "char" as text, so that the literal is not truncated.
             var knownType = first ?? second;
             if (knownType is null || knownType == PgTypes.Char)
             {
@@ -47,7 +47,7 @@ internal sealed partial class PgCompiler
             return PgTypes.WithoutLimits(knownType);
         }
 
-        // A real has too few digits for the other numbers.
+        // If real is mixed with another numeric type, use double precision, because real would lose digits.
         var type = PgCasts.FindCommonType(first, second);
         return type == PgTypes.Real && first != second ? SqlType.Double : type;
     }
@@ -62,7 +62,7 @@ internal sealed partial class PgCompiler
 
     private static string GetDisplayType(Compiled value) => PgTypes.Display(value.IsUntyped ? null : value.Type);
 
-    /// <summary>A slot reads one index of an array of operands, which the caller passes instead of a row.</summary>
+    /// <summary>Creates a slot: a placeholder that reads an already evaluated operand. The caller passes the array of operands in place of a row.</summary>
     private static Compiled CreateSlot(SqlType? type, int index) => new(type, row => row[index]);
 
     /// <summary>A constant needs no slot, and a literal must remain a literal so that its type is inferred.</summary>
@@ -139,7 +139,7 @@ internal sealed partial class PgCompiler
                 }
 
                 return CompileAndOr(
-                    binary.Operator == "OR",
+                    decisive: binary.Operator == "OR",
                     [.. parts.Prepend(first).Select(part => Condition(part, binary.Operator))]);
             case { Operator: "BETWEEN SYMMETRIC", Right: RowOf bounds }:
                 return CompileBetween(binary.Left, bounds.Items[0], bounds.Items[1], isSymmetric: true);
@@ -202,7 +202,7 @@ internal sealed partial class PgCompiler
     private Compiled CastForComparison(Compiled value, SqlType type) =>
         type == PgTypes.Bpchar ? CastTo(CastTo(value, type), SqlType.String) : CastTo(value, type);
 
-    /// <summary>NaN is the largest number.</summary>
+    /// <summary>PostgreSQL sorts NaN above all numbers, whereas .NET sorts it below, so the comparison is reversed for NaN.</summary>
     private static int CompareDoubles(double left, double right) =>
         double.IsNaN(left) || double.IsNaN(right) ? right.CompareTo(left) : left.CompareTo(right);
 
@@ -248,7 +248,7 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>
-    /// Compares field by field, so that a literal in a row takes the type of the field that it meets.
+    /// Compiles IN for rows field by field, so that each literal takes the type of the field it is compared with.
     /// </summary>
     private Compiled CompileRowIn(RowOf subject, List<RowOf> rows)
     {
@@ -267,7 +267,7 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>
-    /// Compares a value that was evaluated once for several comparisons with an expression of the row.
+    /// Compiles a comparison whose left operand the caller evaluates once and reuses. The returned function takes that operand's value and the row.
     /// </summary>
     private Func<object?, object?[], object?> CompileOperandTest(string sign, Compiled value, Compiled other)
     {

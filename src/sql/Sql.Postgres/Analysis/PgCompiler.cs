@@ -13,7 +13,7 @@ namespace Milena.Sql.Postgres.Analysis;
 /// hides an error as null.
 /// </remarks>
 /// <param name="others">
-/// Functions of ksqlDB and of users, for names that PostgreSQL's do not have; null for none.
+/// The ksqlDB and user-defined functions, which are searched if no PostgreSQL function has the name. May be null.
 /// </param>
 internal sealed partial class PgCompiler(Scope scope, PgContext context, FunctionCatalog? others = null)
     : IExpressionCompiler
@@ -59,7 +59,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     public Compiled Condition(Expression expression) => Condition(expression, "WHERE");
 
-    /// <param name="place">What needs the condition, for the error.</param>
+    /// <param name="place">The clause or operator that requires a boolean, for the error message.</param>
     public Compiled Condition(Expression expression, string place)
     {
         var value = Compile(expression);
@@ -73,8 +73,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return CastTo(value, SqlType.Boolean);
     }
 
-    /// <summary>Casts as <c>::</c> does.</summary>
-    /// <exception cref="SqlException">There is no such cast, or a literal is no value of the type.</exception>
+    /// <summary>Applies an explicit cast, like the <c>::</c> operator.</summary>
+    /// <exception cref="SqlException">The cast does not exist, or a literal is not a valid value of the type.</exception>
     public Compiled CastTo(Compiled value, SqlType type)
     {
         value = value.Typed?.Invoke(PgTypes.WithoutLimits(type)) ?? value;
@@ -89,7 +89,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return CreateStrictCall(type, value, CallGuard.GuardConversion(value.Type, cast, growth));
     }
 
-    /// <summary>Casts as storing in a column does.</summary>
+    /// <summary>Applies an assignment cast, as when a value is stored in a column.</summary>
     /// <exception cref="SqlException">The conversion needs an explicit cast.</exception>
     public Compiled Assign(Compiled value, SqlType type)
     {
@@ -103,8 +103,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return CastTo(value, type);
     }
 
-    /// <summary>Casts values to the one type that they need as the branches of a CASE or UNION.</summary>
-    /// <param name="place">What needs the type, for the error.</param>
+    /// <summary>Casts values to their common type, as the branches of a CASE or UNION require.</summary>
+    /// <param name="place">The construct that requires a common type, for the error message.</param>
     public (SqlType Type, Compiled[] Values) Unify(IReadOnlyList<Compiled> values, string place)
     {
         var knownTypes = values.Where(value => !value.IsUntyped).Select(value => value.Type).OfType<SqlType>();
@@ -144,8 +144,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private static Compiled CreateConstant(SqlType? type, object? value) => new(type, _ => value) { IsConstant = true };
 
     /// <summary>
-    /// An expression of several parts. If all are constant, it is evaluated once, and only when it is needed: a CASE
-    /// may never come to its error.
+    /// Creates an expression from its operands. If all of them are constant, the result is computed once. That happens
+    /// lazily, so that a CASE branch which is never taken cannot raise an error.
     /// </summary>
     private static Compiled CreateExpression(
         SqlType type, IEnumerable<Compiled> parts, Func<object?[], object?> evaluate)
@@ -159,7 +159,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return new Compiled(type, _ => value.Value) { IsConstant = true };
     }
 
-    /// <summary>A function of one value that is null for null.</summary>
+    /// <summary>Creates a call to a unary function that returns null if its argument is null.</summary>
     private static Compiled CreateStrictCall(SqlType type, Compiled value, Func<object, object?> map)
     {
         var evaluate = value.Evaluate;
@@ -176,7 +176,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         });
     }
 
-    /// <summary>A function of two values that is null if one of them is.</summary>
+    /// <summary>Creates a call to a binary function that returns null if either argument is null.</summary>
     private static Compiled CreateStrictCall(
         SqlType type, Compiled left, Compiled right, Func<object, object, object?> map)
     {
@@ -276,8 +276,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     }
 
     /// <summary>
-    /// Other dialects write strings in double quotes. The syntax tree drops quotes, so this searches the statement's
-    /// text.
+    /// Adds a hint if the unknown column may be a double-quoted string, as other SQL dialects write them. The syntax
+    /// tree does not keep quotes, so this searches the statement's text.
     /// </summary>
     private SqlException CreateErrorWithQuoteHint(ColumnReference reference)
     {
@@ -300,7 +300,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
                 + $"'{name.Replace("'", "''", StringComparison.Ordinal)}'");
     }
 
-    /// <summary>The error for a name that stands for no column, or for several.</summary>
+    /// <summary>Creates the error for a column reference that is unknown or ambiguous.</summary>
     public static SqlException CreateUnresolvedColumnError(Scope scope, ColumnReference reference)
     {
         var columns = scope.Columns.Where(column => reference.Source is null || column.Source == reference.Source)
@@ -328,7 +328,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         Compiled value;
         if (cast is { Value: ArrayOf items, Type: ArrayType array } && !items.Items.Any(item => item is ArrayOf))
         {
-            // The items of a constructor take the type of the cast, so that an empty array has one.
+            // Apply the cast's element type to the ARRAY[...] constructor directly, so that an empty array also gets a type.
             value = CompileArray([.. items.Items.Select(item => CastTo(Compile(item), array.Item))], array.Item);
         }
         else
@@ -413,7 +413,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         });
     }
 
-    /// <summary>Makes a text of a value that has no type yet.</summary>
+    /// <summary>Casts a value to text if its type has not been determined yet.</summary>
     private Compiled CastUntypedToText(Compiled value) =>
         value.IsUntyped || value.Type is null ? CastTo(value, SqlType.String) : value;
 
@@ -434,8 +434,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
             Nesting.CheckComputedType(new ArrayType(item)), items, row => EvaluateParts(items, row).ToList());
 
     /// <summary>
-    /// The items of an array or the fields of a row. They are always counted, because nested ones can double with each
-    /// level.
+    /// Evaluates the items of an array or the fields of a row. Their size is always checked against the limit, because
+    /// it can double with each level of nesting.
     /// </summary>
     private static object?[] EvaluateParts(Compiled[] parts, object?[] row)
     {
@@ -482,18 +482,18 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
         if (value.Type == PgTypes.Name)
         {
-            // A name is also an array of its letters, from the index 0.
+            // A value of type name can be subscripted like a zero-based array of characters.
             return CreateStrictCall(PgTypes.Char, value, Assign(index, SqlType.Integer), (name, at) =>
                 (int)at < 0 ? null : CodePoints.Substring((string)name, (int)at, (int)at + 1L));
         }
 
-        var first = PgTypes.FirstIndexOf(value.Type);
+        var lowerBound = PgTypes.FirstIndexOf(value.Type);
         return CreateStrictCall(GetItemType(value), value, Assign(index, SqlType.Integer), (array, at) =>
         {
             var items = (IList)array;
             var position = (int)at;
-            var isInBounds = position >= first && position - first < items.Count;
-            return isInBounds ? items[position - first] : null;
+            var isInBounds = position >= lowerBound && position - lowerBound < items.Count;
+            return isInBounds ? items[position - lowerBound] : null;
         });
     }
 
@@ -502,7 +502,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         var value = Compile(slice.Value);
         var from = Assign(Compile(slice.From ?? new Literal(0)), SqlType.Integer);
         var to = Assign(Compile(slice.To ?? new Literal(int.MaxValue)), SqlType.Integer);
-        var first = PgTypes.FirstIndexOf(value.Type);
+        var lowerBound = PgTypes.FirstIndexOf(value.Type);
         var guard = new CallGuard(Growth.Copy);
         return CreateExpression(new ArrayType(GetItemType(value)), [value, from, to], row =>
         {
@@ -515,7 +515,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         });
 
         object CopyRange(IList items, (int Low, int High) range) =>
-            items.Cast<object?>().Where((_, at) => at + first >= range.Low && at + first <= range.High).ToList();
+            items.Cast<object?>().Where((_, at) => at + lowerBound >= range.Low && at + lowerBound <= range.High).ToList();
     }
 
     private static SqlType GetItemType(Compiled array) => PgTypes.ItemOf(array.Type)

@@ -6,15 +6,15 @@ using Milena.Sql.Postgres.Parsing;
 namespace Milena.Sql.Postgres.Analysis;
 
 /// <summary>
-/// Resolves the select list in PostgreSQL's dialect, where columns keep their names in joins and several may have the
-/// same.
+/// Resolves the select list in PostgreSQL's dialect, in which columns keep their names in joins and duplicate column
+/// names are allowed.
 /// </summary>
 internal static class PgProjection
 {
-    /// <summary>Stars can double the columns with each level of a query.</summary>
+    /// <summary>A limit is needed because <c>SELECT *, *</c> doubles the number of columns with each nested query.</summary>
     private const int MaxColumns = 4096;
 
-    /// <param name="all">The columns that a star stands for.</param>
+    /// <param name="all">The columns to which an unqualified <c>*</c> expands.</param>
     public static List<ResultItem> ResolveSelectList(
         IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
     {

@@ -2,10 +2,10 @@ using Milena.Sql.Postgres.Functions;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>Defines the functions of AbsentFunctions.txt.</summary>
+/// <summary>Defines stubs for the PostgreSQL functions that AbsentFunctions.txt lists.</summary>
 /// <remarks>
-/// An unsupported one fails when it is called, not when it is planned, because tools name it in branches that they
-/// never take.
+/// An unsupported function fails when it is called, not when the query is planned, because client tools refer to such
+/// functions in branches that are never executed.
 /// </remarks>
 internal static class AbsentFunctions
 {

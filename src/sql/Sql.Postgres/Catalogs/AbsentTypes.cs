@@ -1,10 +1,10 @@
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>
-/// PostgreSQL's types of which Milena has no values. Tools look them up, and system tables and functions give nulls of
-/// them.
+/// The PostgreSQL types that Milena does not support. They are in the catalog because client tools look them up, and
+/// because system tables and functions return nulls of these types.
 /// </summary>
-/// <remarks>Only the addresses of the connection are values of <c>inet</c>. They are kept as their text.</remarks>
+/// <remarks>The only non-null values are the connection's <c>inet</c> addresses, which are stored as text.</remarks>
 internal static class AbsentTypes
 {
     public static IReadOnlyList<PgTypeEntry> All { get; } =

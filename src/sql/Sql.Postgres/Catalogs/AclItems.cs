@@ -3,12 +3,12 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>
-/// Values of the type <c>aclitem</c>, held as their text: <c>grantee=letters/grantor</c>. An empty grantee is
-/// everybody.
+/// Implements the type <c>aclitem</c>. A value is stored as text, <c>grantee=letters/grantor</c>, in which each letter
+/// is a privilege. An empty grantee means PUBLIC.
 /// </summary>
 internal static partial class AclItems
 {
-    /// <summary>The letters of <see cref="Privileges"/>.</summary>
+    /// <summary>The one-letter code of each entry in <see cref="Privileges"/>, in the same order.</summary>
     private const string Letters = "arwdDxtXUCTcsA";
 
     public static IReadOnlyList<string> Privileges { get; } =
@@ -18,7 +18,7 @@ internal static partial class AclItems
         "ALTER SYSTEM",
     ];
 
-    /// <param name="define">Takes a signature and a body.</param>
+    /// <param name="define">Registers a function, given its SQL signature and its implementation.</param>
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
     {
         define("acldefault(char, oid) aclitem[]", (catalog, a) => GetDefaultAcl(catalog, (string)a[0]!, (long)a[1]!));
@@ -43,7 +43,7 @@ internal static partial class AclItems
         return $"{granteeName}={letters}/{catalog.NameOf(PgTypes.RegRole, grantor)}";
     }
 
-    /// <summary>The name of a privilege as <see cref="Privileges"/> has it.</summary>
+    /// <summary>Converts a privilege name to the spelling used in <see cref="Privileges"/>.</summary>
     /// <exception cref="SqlException">There is no such privilege.</exception>
     public static string NormalizePrivilege(string privilege)
     {

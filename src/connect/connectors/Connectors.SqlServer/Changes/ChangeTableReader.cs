@@ -1,8 +1,8 @@
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>An insert, a delete, or both rows of an update.</summary>
-/// <param name="Place">That of its last row.</param>
-/// <param name="Committed">On the server's clock; null if the cleanup job has just removed it.</param>
+/// <param name="Place">The position of the change's last row in the change table.</param>
+/// <param name="Committed">The commit time in the server's local time. Null if the cleanup job has just removed that entry.</param>
 /// <param name="Old">The row before an update.</param>
 internal sealed record Change(
     ChangePosition Place, WideTime? Committed, CapturedTable Table, string?[] Values, string?[]? Old);
@@ -17,8 +17,8 @@ internal sealed class ChangeTableReader(
     ISession session, CaptureInstance instance, TableShape shape, Lsn first, Lsn last, int pageRows)
 {
     /// <summary>
-    /// The four columns of <see cref="ChangePosition"/>, and the time. The values follow, and then a flag for each
-    /// large column.
+    /// The number of leading metadata columns in a result row: the four of <see cref="ChangePosition"/>, and the commit
+    /// time. They are followed by the column values, and then by a "was updated" flag for each large column.
     /// </summary>
     private const int MetadataColumns = 5;
     private const int TimeColumn = 4;

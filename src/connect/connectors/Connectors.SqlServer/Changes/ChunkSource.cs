@@ -4,11 +4,11 @@ using Milena.Connect.Common;
 
 namespace Milena.Connectors.SqlServer;
 
-/// <summary>SQL Server's side of incremental snapshots.</summary>
+/// <summary>Lists SQL Server tables and reads their chunks for incremental snapshots.</summary>
 /// <remarks>
 /// The capture job copies only what is committed, so a query sees all delivered changes. The high watermark is the last
-/// commit that the job has copied. As in the first snapshot, a row may therefore already contain a change that follows
-/// it.
+/// commit that the job has copied. Because the job lags, a snapshot row may already reflect a change that is delivered
+/// after it, just as in the initial snapshot.
 /// </remarks>
 /// <param name="delivered">The last commit whose changes were delivered.</param>
 internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, Envelope envelope, Func<Lsn> delivered)
@@ -142,8 +142,8 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         var order = string.Join(", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name));
         return $" WHERE {string.Join(" AND ", conditions)} ORDER BY {order} OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY";
 
-        // Transact-SQL cannot compare rows. This form begins with a range of the first column, which an index can seek.
-        string? BuildKeyBound(string?[]? values, string strict, string last)
+        // Transact-SQL has no tuple comparison. The expanded condition starts with a range on the first column, so that it can use an index seek.
+        string? BuildKeyBound(string?[]? values, string strictOperator, string lastOperator)
         {
             if (values is null)
             {
@@ -158,11 +158,11 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
                 parameters.Add((parameter, values[i]!));
                 if (condition is null)
                 {
-                    condition = $"{names[i]} {last} {value}";
+                    condition = $"{names[i]} {lastOperator} {value}";
                 }
                 else
                 {
-                    condition = $"{names[i]} {strict}= {value} AND ({names[i]} {strict} {value} OR {condition})";
+                    condition = $"{names[i]} {strictOperator}= {value} AND ({names[i]} {strictOperator} {value} OR {condition})";
                 }
             }
 
@@ -170,10 +170,10 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
     }
 
-    /// <summary>The expression that makes a value of a type from a text.</summary>
+    /// <summary>Returns the SQL expression that converts a string parameter to the given type.</summary>
     /// <returns>
-    /// Null for types whose texts do not give their order for certain. Comparing a varchar with Unicode, for one,
-    /// changes it.
+    /// Null if comparing with a string parameter might not match the column's sort order. For example, comparing a
+    /// varchar with a Unicode string changes the order.
     /// </returns>
     private static string? FindCastExpression(ServerType type, string parameter) => type.Name switch
     {

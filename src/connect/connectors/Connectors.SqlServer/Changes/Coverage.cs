@@ -1,7 +1,7 @@
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>
-/// Decides which change table has a table's changes from where to where, and whether any are gone. No I/O.
+/// Determines which change table covers each range of a table's commits, and detects lost changes. Performs no I/O.
 /// </summary>
 internal static class Coverage
 {
@@ -14,10 +14,10 @@ internal static class Coverage
     /// </returns>
     public static string? FindGap(Captures captures, Position position)
     {
-        var followed = position.Tables.Split(',', StringSplitOptions.TrimEntries).ToHashSet();
+        var previouslyCapturedIds = position.Tables.Split(',', StringSplitOptions.TrimEntries).ToHashSet();
         var covered = GetTableIdsCapturedAt(captures, position.Next).ToHashSet();
         var lost = captures.Instances.Select(instance => instance.Table).Concat(captures.Uncaptured)
-            .FirstOrDefault(table => followed.Contains($"{table.Id}") && !covered.Contains(table.Id));
+            .FirstOrDefault(table => previouslyCapturedIds.Contains($"{table.Id}") && !covered.Contains(table.Id));
         if (lost is null)
         {
             return null;

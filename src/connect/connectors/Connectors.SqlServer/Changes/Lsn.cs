@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>
-/// A log sequence number: a place in a database's log. The server compares its ten bytes like one number.
+/// A log sequence number: a position in a database's log. The server compares its ten bytes as one number.
 /// </summary>
 internal readonly record struct Lsn(UInt128 Value)
 {
@@ -19,7 +19,7 @@ internal readonly record struct Lsn(UInt128 Value)
     public static bool operator >=(Lsn left, Lsn right) => left.Value >= right.Value;
 
     /// <param name="text">Twenty hexadecimal digits, with or without colons.</param>
-    /// <exception cref="FormatException">It is something else.</exception>
+    /// <exception cref="FormatException">The text is not a valid log sequence number.</exception>
     public static Lsn Parse(string text)
     {
         if (text.Replace(":", "", StringComparison.Ordinal) is not { Length: 2 * Length } digits)
@@ -37,15 +37,15 @@ internal readonly record struct Lsn(UInt128 Value)
         return bytes[^Length..];
     }
 
-    /// <summary>The form of Debezium's offsets and records.</summary>
+    /// <summary>Formats the number as Debezium does in offsets and records: <c>00000027:00000758:0005</c>.</summary>
     public override string ToString() =>
         Value.ToString("x20", CultureInfo.InvariantCulture).Insert(16, ":").Insert(8, ":");
 }
 
-/// <summary>The place of a row in the change tables. They are sorted by these four columns.</summary>
+/// <summary>The position of a row in the change tables, whose rows are sorted by these four columns.</summary>
 /// <param name="Command">
-/// Orders a transaction. <paramref name="Sequence"/> alone does not: an update of many keys is all its deletes and then
-/// all its inserts, and each insert has the sequence of its delete.
+/// The order of the changes within a transaction. <paramref name="Sequence"/> is not sufficient: an update of many keys
+/// is logged as all deletes followed by all inserts, and each insert has the same sequence as its delete.
 /// </param>
 internal readonly record struct ChangePosition(Lsn Commit, int Command, Lsn Sequence, int Operation)
 {
@@ -59,5 +59,5 @@ internal readonly record struct ChangePosition(Lsn Commit, int Command, Lsn Sequ
 
     private (UInt128, int, UInt128, int) Parts => (Commit.Value, Command, Sequence.Value, Operation);
 
-    public static ChangePosition StartOf(Lsn commit) => new(commit, int.MinValue, default, 0);
+    public static ChangePosition StartOf(Lsn commit) => new(commit, Command: int.MinValue, Sequence: default, Operation: 0);
 }

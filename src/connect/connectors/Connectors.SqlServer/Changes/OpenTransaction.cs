@@ -27,8 +27,8 @@ internal sealed class OpenTransaction
     /// <inheritdoc cref="Position.Serial"/>
     public long Serial { get; private set; }
 
-    /// <param name="offset">From before the change.</param>
-    /// <returns>Nothing for an operation that is skipped.</returns>
+    /// <param name="offset">The source offset before this change.</param>
+    /// <returns>The change's records, or an empty list if the operation is skipped.</returns>
     public IReadOnlyList<SourceRecord> Add(Change change, IReadOnlyDictionary<string, object?> offset)
     {
         if (change.Place.Sequence != _sequence)

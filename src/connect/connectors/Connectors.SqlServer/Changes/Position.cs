@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>
-/// How far the changes were read. Offsets have Debezium's form, so that each connector can continue where the other
-/// stopped.
+/// How far the changes have been read. Offsets are stored in Debezium's format, so this connector and Debezium can
+/// each resume from the other's offsets.
 /// </summary>
 /// <param name="Commit">The last transaction that was read, in full or up to <see cref="Within"/>.</param>
 internal sealed record Position(Lsn Commit)
@@ -19,18 +19,19 @@ internal sealed record Position(Lsn Commit)
     private const string SnapshotKey = "snapshot";
     private const string NoLsn = "NULL";
 
-    /// <summary>The last row that was read; null after the whole transaction.</summary>
+    /// <summary>The last row read within the transaction, or null if the whole transaction has been read.</summary>
     public ChangePosition? Within { get; init; }
 
-    /// <summary>How many rows with the sequence of that row were read. Only Debezium reads it.</summary>
+    /// <summary>The number of rows read that share the last row's sequence value. Stored in offsets only for Debezium.</summary>
     public long Serial { get; init; }
 
-    /// <summary>Whether rows of a snapshot still follow.</summary>
+    /// <summary>Whether a snapshot is still in progress.</summary>
     public bool IsInSnapshot { get; init; }
 
     /// <summary>
-    /// The ids of the tables whose changes were captured here, between commas. If the changes of such a table begin
-    /// later, some are gone; for another table it means that its capture is new.
+    /// The comma-separated ids of the tables that were being captured at this position. If a listed table's change data
+    /// now starts after this position, changes were lost. For an unlisted table, a later start only means that capture
+    /// was enabled later.
     /// </summary>
     public string Tables { get; init; } = "";
 
@@ -65,8 +66,8 @@ internal sealed record Position(Lsn Commit)
                 return null;
             }
 
-            // An offset of Debezium has no command. Its sequence does not tell which rows were read, so the transaction
-            // comes again.
+            // Debezium's offsets have no command id, and the sequence alone does not identify the rows that were read.
+            // Therefore replay the whole transaction.
             if (FindText(CommandKey) is null)
             {
                 return ChangePosition.StartOf(commit);

@@ -4,15 +4,15 @@ namespace Milena.Connectors.SqlServer;
 
 /// <summary>Reads the existing rows, table by table.</summary>
 /// <remarks>
-/// The capture job runs behind the writers, so no lock would tie the rows to one commit. The position is taken before
-/// the first row instead: a change may be both in the rows and among the changes that follow, but no change is lost.
+/// The capture job lags behind the writers, so locking could not align the snapshot with a captured commit. Instead, the
+/// position is taken before the first row. A change may appear in both the snapshot and the stream, but none is lost.
 /// </remarks>
 internal sealed class Snapshot(
     ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, ISourceTaskContext context)
 {
     private const string Subject = "snapshot";
 
-    /// <param name="next">Where the changes continue.</param>
+    /// <param name="next">The position at which streaming starts afterwards.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
         Captures captures, Position next, [EnumeratorCancellation] CancellationToken cancellation)
     {

@@ -9,16 +9,16 @@ internal sealed record SourceTable(int Id, string Schema, string Name)
 
 /// <summary>A change table. A table has at most two, so that its columns can change without a gap.</summary>
 /// <param name="Start">
-/// The first commit whose changes it has; null until the capture job has begun. The cleanup job moves it.
+/// The earliest commit that the change table covers, or null until the capture job has begun. The cleanup job advances it.
 /// </param>
 /// <param name="Version">Changes when the table or the change table is altered.</param>
 internal sealed record CaptureInstance(SourceTable Table, int Id, string ChangeTable, Lsn? Start, string Version);
 
-/// <summary>The tables that the lists include.</summary>
-/// <param name="Instances">Those of one table follow each other, the older one first.</param>
+/// <summary>The capture state of the tables that match the include and exclude lists.</summary>
+/// <param name="Instances">The capture instances, grouped by table, with the older instance first.</param>
 internal sealed record Captures(IReadOnlyList<CaptureInstance> Instances, IReadOnlyList<SourceTable> Uncaptured);
 
-/// <summary>Reads what the database says about its tables and their capture.</summary>
+/// <summary>Reads table definitions and CDC metadata from the database.</summary>
 internal sealed class Catalog(ISession session, SqlServerSettings settings)
 {
     private const string TablesSql =
@@ -33,7 +33,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         """;
 
     /// <summary>
-    /// Each column as the change table has it (c), and as the table has it now (t). A CLR type has no system type.
+    /// Selects each column's definition in the change table (c) and in the source table (t). A CLR type has no system type, so its user type is used.
     /// </summary>
     private const string ColumnsSql =
         """
@@ -136,7 +136,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
     }
 
     /// <param name="isSnapshot">
-    /// Whether the table itself is read. Its types change before those of the change table.
+    /// True to describe the source table, false for the change table. After an ALTER, the source table's types change first.
     /// </param>
     public async Task<TableShape> DescribeAsync(
         CaptureInstance instance, bool isSnapshot, CancellationToken cancellation)

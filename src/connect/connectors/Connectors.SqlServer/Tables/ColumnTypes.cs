@@ -7,7 +7,7 @@ namespace Milena.Connectors.SqlServer;
 /// <summary>A column's type in the catalog. An alias is replaced by its base type.</summary>
 internal sealed record ServerType(string Name, int Precision, int Scale)
 {
-    /// <summary>Whether the server never keeps the old value of a change.</summary>
+    /// <summary>Whether change tables never store the old value for this type.</summary>
     public bool IsWithoutPast => Name is "text" or "ntext" or "image";
 }
 
@@ -30,8 +30,8 @@ internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTy
 
     public ColumnType ResolveType(ServerType type) => FindKnownType(type) ?? Binary(Convert.FromHexString);
 
-    /// <param name="definition">As the catalog has it: <c>((0))</c>, <c>(N'new')</c>.</param>
-    /// <returns>The default in the form of a value; null if it is no number and no text.</returns>
+    /// <param name="definition">The default's SQL in the catalog, such as <c>((0))</c> or <c>(N'new')</c>.</param>
+    /// <returns>The default in the same format as row values, or null if it is not a numeric or string constant.</returns>
     public static string? ParseDefault(string? definition, ServerType type)
     {
         if (type.Name.EndsWith("binary", StringComparison.Ordinal))
@@ -66,6 +66,7 @@ internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTy
         _ => null,
     };
 
+    /// <summary>Matches a number or a quoted string inside one or more pairs of parentheses.</summary>
     [GeneratedRegex(@"^\(+(?:(?<value>-?\d+(?:\.\d+)?)|N?'(?<value>(?:[^']|'')*)')\)+$")]
     private static partial Regex Constant();
 }

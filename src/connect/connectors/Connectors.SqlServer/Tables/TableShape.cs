@@ -1,11 +1,11 @@
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>A captured column.</summary>
-/// <param name="Ordinal">Its bit in the mask of an update, from 1.</param>
+/// <param name="Ordinal">The column's 1-based bit position in the update mask.</param>
 /// <param name="IsLarge">Whether the server leaves its old value out if an update has not changed it.</param>
 internal sealed record Column(string Name, int Ordinal, ServerType Type, bool IsOptional, bool IsLarge, string? Default)
 {
-    /// <summary>Whether the table has lost the column. Its change table keeps it.</summary>
+    /// <summary>Whether the column was dropped from the source table. It still exists in the change table.</summary>
     public bool IsDropped { get; init; }
 }
 
@@ -57,8 +57,8 @@ internal sealed class TableShape
                 : _types.BuildSelectExpression($"c.{Session.Quote(column.Name)}", column.Type));
 
     /// <summary>
-    /// The schemas for these rows. A column that is NOT NULL today may be null in an older change, whose fields are
-    /// then optional.
+    /// Chooses the schemas for a change. A column that is NOT NULL now may be null in an older change. Such a change
+    /// gets a schema in which all non-key fields are optional.
     /// </summary>
     public CapturedTable GetTableFor(string?[] row, string?[]? old = null)
     {

@@ -72,7 +72,7 @@ internal static class Framing
             return false;
         }
 
-        // A long path moves the version into the next message.
+        // A request line with a very long path is split at the size limit, so its HTTP version is in the next message.
         return message.Length == MaxBytes || words[^1] == "HTTP/1.1\r";
     }
 
@@ -80,8 +80,8 @@ internal static class Framing
     /// Reads a length prefix: a number followed by a space and the start of the priority. The number alone is not
     /// enough, because lines may start with one too.
     /// </summary>
-    /// <param name="prefix">The bytes before the message; 0 where it is not yet known.</param>
-    /// <returns>False where there is no length.</returns>
+    /// <param name="prefix">The size of the length prefix, or 0 if more bytes are needed to decide.</param>
+    /// <returns>False if the buffer does not start with a length prefix.</returns>
     private static bool TryReadLength(ReadOnlySequence<byte> buffer, bool isEnd, out int prefix, out int length)
     {
         Span<byte> start = stackalloc byte[(int)Math.Min(buffer.Length, MaxPrefixLength + 1)];

@@ -6,7 +6,7 @@ namespace Milena.Connectors.Syslog;
 internal readonly record struct Received(byte[] Bytes, string From, DateTimeOffset Time);
 
 /// <summary>
-/// Messages between the network and the topic. While there are too many, no more are read from the network.
+/// A bounded buffer of messages that are waiting to be written to the topic. While it is full, reading from the network pauses.
 /// </summary>
 internal sealed class ReceivedMessages
 {

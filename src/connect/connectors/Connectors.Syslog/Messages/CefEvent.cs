@@ -90,6 +90,7 @@ internal sealed partial record CefEvent(
         var other => other.ToString(),
     };
 
+    /// <summary>Matches "key=" at the start of the extension or after a space.</summary>
     [GeneratedRegex(@"(?:^|(?<= ))(?<key>[A-Za-z0-9_.\[\]-]{1,1023})=")]
     private static partial Regex Key();
 

@@ -3,12 +3,12 @@ using System.Text;
 namespace Milena.Connectors.Syslog;
 
 /// <summary>
-/// The data that RFC 5424 puts before the text: <c>[origin ip="10.0.0.1" software="su"][meta sequenceId="7"]</c>.
+/// Parses the structured data that precedes the text in an RFC 5424 message: <c>[origin ip="10.0.0.1" software="su"][meta sequenceId="7"]</c>.
 /// </summary>
 internal static class StructuredData
 {
     /// <param name="at">The start position; on return, the position after the data.</param>
-    /// <returns>False where the text has another form.</returns>
+    /// <returns>False if the text is not valid structured data. A single hyphen is valid, and means no data.</returns>
     public static bool TryRead(string text, ref int at, out Dictionary<object, object?>? elements)
     {
         elements = null;
@@ -80,7 +80,7 @@ internal static class StructuredData
 
             // Skip the closing quote. The values of a repeated name are joined with commas.
             i++;
-            values[name] = values.TryGetValue(name, out var before) ? $"{before},{value}" : value.ToString();
+            values[name] = values.TryGetValue(name, out var earlierValue) ? $"{earlierValue},{value}" : value.ToString();
         }
 
         return false;

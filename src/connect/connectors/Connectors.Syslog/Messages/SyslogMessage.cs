@@ -11,7 +11,7 @@ internal sealed record SyslogMessage(string Type, string RawMessage, string Mess
     public const string Cef = "CEF";
     public const string Unknown = "UNKNOWN";
 
-    /// <summary>The fields of Confluent's connector.</summary>
+    /// <summary>The record schema, which has the same fields as in Confluent's connector.</summary>
     public static readonly Schema Schema = Schema.OfStruct(
         "io.confluent.syslog.SyslogMessage",
         new Field("date", LogicalTypes.TimestampSchema),
@@ -60,7 +60,7 @@ internal sealed record SyslogMessage(string Type, string RawMessage, string Mess
 
     public CefEvent? Event { get; init; }
 
-    /// <param name="received">Used if the message has no time.</param>
+    /// <param name="received">The time of receipt, which is used if the message has no timestamp.</param>
     public Struct ToStruct(string remoteAddress, DateTimeOffset received) => new(Schema)
     {
         ["date"] = (Date ?? received).UtcDateTime,
