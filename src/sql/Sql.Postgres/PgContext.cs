@@ -27,12 +27,12 @@ internal interface IPgSession
     /// <returns>Null if there is no such setting.</returns>
     string? Setting(string name);
 
-    /// <param name="isLocal">Whether the value ends with the transaction.</param>
+    /// <param name="isLocal">Whether the setting reverts when the transaction ends, as with SET LOCAL.</param>
     void Set(string name, string value, bool isLocal);
 
     PgStyles Styles => PgStyles.Default;
 
-    /// <summary>The start of the text of the statement that runs.</summary>
+    /// <summary>The text of the running statement, possibly truncated.</summary>
     string Query => "";
 
     IReadOnlyList<PreparedInfo> Statements => [];
@@ -50,11 +50,11 @@ internal interface IPgSession
 
 internal sealed record EndpointInfo(string Address, int Port);
 
-/// <param name="Default">Null for a setting that PostgreSQL lacks.</param>
+/// <param name="Default">The built-in default; null for a setting that PostgreSQL does not define.</param>
 /// <param name="Initial">The value to which RESET returns.</param>
 internal sealed record SettingInfo(string? Default, string? Initial, bool IsFlag, bool IsFixed);
 
-/// <param name="Results">Null for a statement without rows.</param>
+/// <param name="Results">The result column types; null if the statement returns no rows.</param>
 internal sealed record PreparedInfo(
     string Name, string Text, IReadOnlyList<SqlType> Parameters, IReadOnlyList<SqlType>? Results);
 
@@ -64,15 +64,15 @@ internal sealed record CursorInfo(string Name, string Text, bool IsHeld, bool Is
 internal interface IPgCatalog
 {
     /// <summary>
-    /// Finds a relation of <c>pg_catalog</c> or <c>information_schema</c>. These go before streams and tables of the
-    /// same name.
+    /// Finds a relation in <c>pg_catalog</c> or <c>information_schema</c>. System relations take precedence over
+    /// streams and tables with the same name.
     /// </summary>
     Relation? FindRelation(string? schema, string name);
 
     /// <summary>Finds a stream, table or topic.</summary>
     Source? FindSource(string? schema, string name);
 
-    /// <summary>Reads a name as a value of a type such as <c>regclass</c>.</summary>
+    /// <summary>Resolves an object name to its OID, for a type such as <c>regclass</c>.</summary>
     /// <exception cref="SqlException">Nothing has this name.</exception>
     long OidOf(SqlType regType, string name);
 
@@ -93,7 +93,7 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
 
     public DateTimeOffset StatementStart { get; } = TimeProvider.System.GetUtcNow();
 
-    /// <summary>Ends a function that waits, such as <c>pg_sleep</c>.</summary>
+    /// <summary>Cancels a blocking function such as <c>pg_sleep</c>.</summary>
     public CancellationToken Cancellation { get; set; }
 
     /// <exception cref="SqlException">There is no such stream, table or topic.</exception>
@@ -110,7 +110,10 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
         throw SqlError.Of(SqlError.UndefinedTable, $"relation \"{name}\" does not exist{hint}");
     }
 
-    /// <summary>Counts the value of a constant expression, which is kept until the statement ends.</summary>
+    /// <summary>
+    /// Counts a constant's size against the statement's limit, because the value stays in memory until the statement
+    /// ends. Returns the constant.
+    /// </summary>
     /// <exception cref="SqlException">The constants are too large.</exception>
     public object? TrackConstantSize(object? constant)
     {
@@ -121,7 +124,7 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
     }
 
     /// <summary>Evaluates the expression of LIMIT or OFFSET.</summary>
-    /// <returns>Null for no limit, and while the statement is only described.</returns>
+    /// <returns>Null if there is no limit, or if the limit is a parameter that is not bound yet.</returns>
     public int? EvaluateRowCount(Expression? rows)
     {
         if (rows is null)
@@ -140,8 +143,11 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
 }
 
 /// <summary>The parameters $1, $2, … of a statement.</summary>
-/// <param name="types">Planning infers the types that are null or missing.</param>
-/// <param name="values">Null while the statement is only described. All parameters are then null.</param>
+/// <param name="types">The declared types. The planner infers any that are null or missing.</param>
+/// <param name="values">
+/// The bound values, or null if the statement is being described rather than executed. Every parameter then evaluates
+/// to null.
+/// </param>
 internal sealed class PgParameters(IEnumerable<SqlType?> types, IReadOnlyList<object?>? values = null)
 {
     private readonly List<SqlType?> _types = [.. types];

@@ -57,7 +57,7 @@ internal sealed class PgDialect(PgContext context) : IDialect
     public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) =>
         _casts.Unify([left, right], place);
 
-    /// <remarks>Blanks at the end of a character(n) do not count in a comparison.</remarks>
+    /// <remarks>character(n) values cannot be hash keys, because comparisons ignore their trailing spaces.</remarks>
     public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right)
     {
         var commonType = PgCompiler.FindCommonType(left, right);
@@ -96,7 +96,7 @@ internal sealed class PgDialect(PgContext context) : IDialect
             return null;
         }
 
-        // An invalid argument is reported first.
+        // Compile the arguments so that an error in one of them takes precedence over the error below.
         foreach (var argument in call.Arguments)
         {
             compiler.Compile(argument);
@@ -112,8 +112,8 @@ internal sealed class PgDialect(PgContext context) : IDialect
             return PgCompiler.CreateUnresolvedColumnError(scope, column);
         }
 
-        // An unknown aggregate function, such as median, looks like a scalar one whose argument is not grouped.
-        // Compiling it reports that.
+        // An unknown aggregate function, such as median, is mistaken for a scalar function with an ungrouped argument.
+        // Compile the scalar calls first, so that the user is told about the unknown function instead.
         foreach (var call in within.All.OfType<Call>().Where(call => call.All.OfType<Call>().All(IsScalar)))
         {
             CreateCompiler(scope, functions).Compile(call);

@@ -2,12 +2,12 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Postgres;
 
-/// <summary>Turns .NET's errors about values into those of PostgreSQL's dialect.</summary>
+/// <summary>Translates .NET exceptions caused by invalid values into PostgreSQL errors.</summary>
 internal static class PgErrors
 {
     /// <summary>
-    /// Whether .NET's arithmetic or parsing has refused a value. ksqlDB's dialect makes a null of that, and
-    /// PostgreSQL's an error.
+    /// Whether the exception means that arithmetic or parsing rejected a value. The ksqlDB dialect returns null in that
+    /// case, while the PostgreSQL dialect raises an error.
     /// </summary>
     public static bool IsValueError(Exception error) =>
         error is ArithmeticException or FormatException or ArgumentException or RegexMatchTimeoutException;

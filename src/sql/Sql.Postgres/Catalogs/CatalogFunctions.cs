@@ -5,7 +5,11 @@ using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The functions that tools call in their queries of the catalogue.</summary>
+/// <summary>The SQL functions that client tools call in their catalog queries.</summary>
+/// <remarks>
+/// In each function body, <c>a</c> holds the values of the SQL arguments. A signature may list several function names,
+/// separated by <c>|</c>.
+/// </remarks>
 internal static class CatalogFunctions
 {
     /// <summary>The bit of INSERT in the result of <c>pg_relation_is_updatable</c>.</summary>
@@ -17,10 +21,10 @@ internal static class CatalogFunctions
     private delegate void DefineFunction(
         string signature, Func<PgCatalog, object?[], object?> body, bool takesNull = false);
 
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
         void Define(string signature, Func<PgCatalog, object?[], object?> body, bool takesNull = false) =>
-            all.Define(signature, (call, values) => body((PgCatalog)call.Context.Catalog, values), takesNull);
+            functions.Define(signature, (call, values) => body((PgCatalog)call.Context.Catalog, values), takesNull);
 
         AddServerInformation(Define);
         AddNameLookups(Define);
@@ -31,7 +35,7 @@ internal static class CatalogFunctions
         AclItems.AddTo((signature, body) => Define(signature, body));
         IndexProperties.AddTo((signature, body) => Define(signature, body));
         ObjectAddresses.AddTo((signature, body) => Define(signature, body));
-        AddTableFunctions(all);
+        AddTableFunctions(functions);
     }
 
     private static void AddServerInformation(DefineFunction define)
@@ -47,7 +51,8 @@ internal static class CatalogFunctions
         define("pg_trigger_depth() int4", (_, _) => 0);
         define("pg_notification_queue_usage() float8", (_, _) => 0d);
 
-        // Pools send this when they reuse a connection. No function takes such a lock, so there is none to release.
+        // Connection pools call this before they reuse a connection. The server has no function that takes an advisory
+        // lock, so there is nothing to release.
         define("pg_advisory_unlock_all() void", (_, _) => "");
         define("pg_encoding_to_char(int4) name", (_, a) => a[0] is ServerRows.Utf8 ? "UTF8" : "");
         define(
@@ -108,14 +113,15 @@ internal static class CatalogFunctions
 
     private static void AddObjectDefinitions(DefineFunction define)
     {
-        foreach (var pretty in new[] { "", ", bool" })
+        // Each of these functions has an overload with a "pretty" flag, which is ignored.
+        foreach (var prettyParameter in new[] { "", ", bool" })
         {
-            define($"pg_get_expr(pg_node_tree, oid{pretty}) text", (_, a) => a[0]);
-            define($"pg_get_viewdef(oid{pretty}) text", (catalog, a) => catalog.Find((long)a[0]!)?.Definition);
+            define($"pg_get_expr(pg_node_tree, oid{prettyParameter}) text", (_, a) => a[0]);
+            define($"pg_get_viewdef(oid{prettyParameter}) text", (catalog, a) => catalog.Find((long)a[0]!)?.Definition);
             define(
-                $"pg_get_viewdef(text{pretty}) text",
+                $"pg_get_viewdef(text{prettyParameter}) text",
                 (catalog, a) => catalog.Find(catalog.OidOf(PgTypes.RegClass, (string)a[0]!))?.Definition);
-            define($"pg_get_constraintdef(oid{pretty}) text", (catalog, a) =>
+            define($"pg_get_constraintdef(oid{prettyParameter}) text", (catalog, a) =>
                 catalog.FindByConstraint((long)a[0]!) is { } table ? $"PRIMARY KEY ({table.KeyList})" : null);
         }
 
@@ -158,7 +164,7 @@ internal static class CatalogFunctions
         }
     }
 
-    private static void AddTableFunctions(PgFunctions all)
+    private static void AddTableFunctions(PgFunctions functions)
     {
         foreach (var (signature, name) in new[]
         {
@@ -170,9 +176,9 @@ internal static class CatalogFunctions
             ("pg_stat_get_activity(int4)", "pg_stat_activity"),
         })
         {
-            // The tables are read only when a statement calls such a function.
+            // The system table is looked up lazily, when a statement calls the function.
             SystemTable GetTable() => SystemTable.All[(PgSchemas.Catalog, name)];
-            all.Define(
+            functions.Define(
                 $"{signature} setof any",
                 (call, values) =>
                 {
@@ -189,7 +195,7 @@ internal static class CatalogFunctions
                     new StructType([.. GetTable().Relation.Columns.Select(column => (column.Name, column.Type))]));
         }
 
-        all.Define(
+        functions.Define(
             "pg_get_keywords() setof any",
             (_, _) => PgNames.Reserved.Select(word => word.ToLowerInvariant()).Order(StringComparer.Ordinal)
                 .Select(object? (word) => new object?[] { word, "R", "reserved" }),

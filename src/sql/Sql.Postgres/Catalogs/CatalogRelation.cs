@@ -23,13 +23,13 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     /// <summary>Empty for a topic: <see cref="PgCatalog.DescribeAsync"/> guesses its columns.</summary>
     public IReadOnlyList<CatalogColumn> Columns { get; init; } = [];
 
-    /// <summary>How many of the first columns are the primary key.</summary>
+    /// <summary>The number of leading columns that form the primary key.</summary>
     public int KeyCount { get; init; }
 
-    /// <summary>Null for a system table.</summary>
+    /// <summary>The underlying topic; null for a system table.</summary>
     public string? Topic { get; init; }
 
-    /// <summary>Null unless it is a stream or table.</summary>
+    /// <summary>The declared stream or table; null for a topic or system table.</summary>
     public Source? Source { get; init; }
 
     /// <summary>Whether INSERT works for a user who may write the topic.</summary>
@@ -44,6 +44,7 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     /// <summary>The name of the primary key and of its index.</summary>
     public string KeyName => $"{Name}_pkey";
 
+    /// <summary>The comma-separated names of the primary key columns.</summary>
     public string KeyList =>
         string.Join(", ", Columns.Take(KeyCount).Select(column => PgNames.QuoteIfNeeded(column.Name)));
 
@@ -51,7 +52,8 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
         $"CREATE UNIQUE INDEX {PgNames.QuoteIfNeeded(KeyName)} ON {Schema}.{PgNames.QuoteIfNeeded(Name)} USING btree ({KeyList})";
 
     /// <summary>
-    /// The query of a materialized view; the statement that created a stream; for other views, what they show.
+    /// The view definition: the query of a materialized view, the statement that created a stream, or a descriptive SQL
+    /// comment for other views. Null for a table.
     /// </summary>
     public string? Definition
     {
@@ -75,7 +77,7 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
     /// <param name="isAlwaysTable">Whether streams and materialized views are shown as tables without a key.</param>
     public static CatalogRelation FromSource(long oid, string name, Source source, bool isAlwaysTable = false)
     {
-        // As in PostgreSQL, a materialized view has no primary key: its groups may be null.
+        // As in PostgreSQL, a materialized view has no primary key, because its GROUP BY columns may be null.
         var hasKey = source is { IsTable: true, View: null };
         var kind = source switch
         {

@@ -3,7 +3,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <summary>Reads the embedded lists of system tables and functions.</summary>
 internal static class DefinitionFile
 {
-    /// <summary>The entries without comments, each joined with its indented lines.</summary>
+    /// <summary>Reads one entry per line and skips comments. An indented line continues the previous entry.</summary>
     public static IEnumerable<string> ReadEntries(string file)
     {
         using var text = new StreamReader(typeof(DefinitionFile).Assembly.GetManifestResourceStream(file)!);

@@ -2,9 +2,10 @@ namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>How the catalog differs for pg_dump, whose script must load into a real PostgreSQL.</summary>
 /// <remarks>
-/// pg_dump copies the rows of tables only, and PostgreSQL cannot run the definition of a stream or view. So these are
-/// tables here. Topics are left out, because streams and tables have their records already. The user owns everything,
-/// and the schema <c>public</c> is as in a new database, so that the script names no other role and changes no rights.
+/// pg_dump copies only the rows of tables, and PostgreSQL cannot run the definition of a stream or view. Streams and
+/// views are therefore presented as tables. Topics are omitted, because the streams and tables already contain their
+/// records. The current user owns every object and the schema <c>public</c> looks like that of a new database, so the
+/// script refers to no other role and changes no privileges.
 /// </remarks>
 internal static class Dumps
 {
@@ -13,7 +14,7 @@ internal static class Dumps
 
     public static IReadOnlyList<(long Oid, string Name, string? Comment)> Schemas { get; } =
     [
-        // pg_dump compares the comment with this text, and writes any other into its script.
+        // pg_dump writes the comment of "public" into its script unless the comment is this default text.
         .. PgSchemas.All.Where(schema => schema.Name != PgSchemas.Topics)
             .Select(
                 schema =>
@@ -21,7 +22,8 @@ internal static class Dumps
     ];
 
     /// <summary>
-    /// pg_dump refuses a server that is newer than itself. The catalog has all that it reads from version 15.
+    /// The server version reported to pg_dump, which rejects a server newer than itself. The catalog provides
+    /// everything that pg_dump reads from a version 15 server.
     /// </summary>
     public static IReadOnlyList<KeyValuePair<string, string>> Version { get; } =
         [new("server_version", "15.8"), new("server_version_num", "150008")];

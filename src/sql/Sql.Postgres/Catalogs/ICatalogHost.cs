@@ -16,7 +16,9 @@ internal interface ICatalogHost
     /// <summary>The topics that are visible to the user.</summary>
     Task<IReadOnlyList<string>> ListTopicsAsync();
 
-    /// <summary>Updates the inferred columns of these topics. A topic that the user may not read has none.</summary>
+    /// <summary>
+    /// Refreshes the inferred columns of the topics. A topic that the user may not read has no inferred columns.
+    /// </summary>
     /// <returns>Only the topics that exist and are visible to the user.</returns>
     Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics);
 }

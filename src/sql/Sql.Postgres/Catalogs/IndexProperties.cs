@@ -5,7 +5,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// </summary>
 internal static class IndexProperties
 {
-    /// <param name="define">Takes a signature and a body.</param>
+    /// <param name="define">Registers a function, given its SQL signature and its implementation.</param>
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
     {
         define("pg_indexam_has_property(oid, text) bool", (_, a) =>

@@ -158,6 +158,8 @@ internal static class InformationRows
     private static Cells CreateTypeCells(SqlType type)
     {
         var entry = PgOids.Of(type);
+
+        // Precision is in bits where the radix is 2. Datetime precision is in fractional digits of a second.
         Cells sizes = entry.Name switch
         {
             "int2" or "int4" or "int8" =>

@@ -28,7 +28,7 @@ internal static class ObjectAddresses
         ("collation", "pg_collation"),
     ];
 
-    /// <param name="define">Takes a signature and a body.</param>
+    /// <param name="define">Registers a function, given its SQL signature and its implementation.</param>
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
     {
         define("pg_describe_object(oid, oid, int4) text", (catalog, a) => IdentifyObject(catalog, a)?.Description);
@@ -62,6 +62,7 @@ internal static class ObjectAddresses
                     SqlError.InvalidParameterValue, "the names and arguments of an object cannot be null"));
     }
 
+    /// <param name="address">The OID of the system table, the OID of the object, and the column number.</param>
     private static Identified? IdentifyObject(PgCatalog catalog, object?[] address)
     {
         var table = catalog.Find((long)address[0]!)?.Name ?? "";
@@ -223,7 +224,10 @@ internal static class ObjectAddresses
         return isKeyword ? type.Shown : $"{PgSchemas.Catalog}.{type.Shown}";
     }
 
-    /// <param name="Name">Null unless it identifies the object within its schema.</param>
+    /// <summary>The names and description of the object at an address.</summary>
+    /// <param name="Name">
+    /// The unqualified name, or null if that name alone does not identify the object within its schema.
+    /// </param>
     private sealed record Identified(
         string Type, string? Schema, string? Name, string[] Names, string Identity, string Description)
     {

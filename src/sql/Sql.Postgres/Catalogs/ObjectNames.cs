@@ -3,8 +3,8 @@ using Milena.Sql.Postgres.Parsing;
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>
-/// The names that the types <c>reg…</c> show for objects other than relations. Operators and text search have no
-/// entries.
+/// Converts between names and OIDs for the <c>reg…</c> types other than <c>regclass</c>. Operators and text search
+/// objects are never found, because the catalog does not list them.
 /// </summary>
 internal static class ObjectNames
 {

@@ -20,7 +20,8 @@ internal sealed class PgCatalog : IPgCatalog
     public const long OwnerOid = 10;
 
     /// <summary>
-    /// The first OID that PostgreSQL gives to objects of users. Tools hide databases with lower ones.
+    /// The OID of the database. It is the first OID that PostgreSQL assigns to user objects, because tools hide
+    /// databases with lower OIDs.
     /// </summary>
     public const long DatabaseOid = 16384;
 
@@ -56,7 +57,7 @@ internal sealed class PgCatalog : IPgCatalog
 
     public bool IsDump => Dumps.IsDump(Session.Setting("application_name"));
 
-    /// <summary>The last one is the user.</summary>
+    /// <summary>The roles in the catalog. The last role is the current user.</summary>
     public IReadOnlyList<(long Oid, string Name)> Roles
     {
         get
@@ -98,8 +99,8 @@ internal sealed class PgCatalog : IPgCatalog
     }
 
     /// <summary>
-    /// Guesses the columns of the topics that a query names. Without this, planning the query blocks its thread for the
-    /// guesses.
+    /// Infers, ahead of planning, the columns of the topics that a query refers to. Otherwise the planner would block
+    /// its thread while the topics are sampled.
     /// </summary>
     public Task LoadAsync(Select select)
     {
@@ -139,6 +140,7 @@ internal sealed class PgCatalog : IPgCatalog
     /// <returns>Null if nothing has this name.</returns>
     public long? FindOid(SqlType regType, string text)
     {
+        // A number is taken as the OID itself. "-" stands for OID 0, which the failed parse leaves in the variable.
         if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || text == "-")
         {
             return number;
@@ -179,13 +181,14 @@ internal sealed class PgCatalog : IPgCatalog
         return relations.GetValueOrDefault(oid);
     }
 
-    /// <summary>The table whose primary key has this index.</summary>
+    /// <summary>Finds a table by the OID of its primary key index, which is the table's OID plus one.</summary>
     public CatalogRelation? FindByIndex(long oid) =>
         _sourcesByOid.Value.GetValueOrDefault(oid - 1) is { KeyCount: > 0 } table ? table : null;
 
+    /// <summary>Finds a table by the OID of its primary key constraint, which is the index's OID plus one.</summary>
     public CatalogRelation? FindByConstraint(long oid) => FindByIndex(oid - 1);
 
-    /// <summary>Whether the name alone, without its schema, means this relation.</summary>
+    /// <summary>Whether the unqualified name resolves to this relation under the current search path.</summary>
     public bool IsVisible(CatalogRelation relation)
     {
         var firstSchemaWithName = GetSearchPath(withImplicit: true)
@@ -198,11 +201,11 @@ internal sealed class PgCatalog : IPgCatalog
     public bool MayInsert(CatalogRelation relation) =>
         relation is { TakesInserts: true, Source: { } source } && Host.MayWrite(source.Topic);
 
-    /// <summary>All relations. Those of topics have no columns yet.</summary>
+    /// <summary>Lists all relations. Topics are returned without columns; see <see cref="DescribeAsync"/>.</summary>
     public async Task<IReadOnlyList<CatalogRelation>> ListAsync() =>
         [.. SystemByOid.Values, .. Sources, .. (await _topicsByOid.Value).Values];
 
-    /// <summary>The relations with their columns.</summary>
+    /// <summary>Returns the relations with the columns of topics filled in.</summary>
     public async Task<IReadOnlyList<CatalogRelation>> DescribeAsync(IReadOnlyList<CatalogRelation> relations)
     {
         await GuessMissingColumnsAsync(
@@ -221,8 +224,9 @@ internal sealed class PgCatalog : IPgCatalog
     }
 
     /// <summary>
-    /// Tools ask for a relation by the OID that an earlier response had, maybe from another node. So the OID is a hash
-    /// of the name (FNV-1a). Where two names have the same hash, the second takes the next free number.
+    /// Derives each OID from the FNV-1a hash of the name. OIDs must be stable, because tools look up a relation by an
+    /// OID from an earlier response, possibly from another node. On a collision, the later name takes the next free
+    /// OID.
     /// </summary>
     private static Dictionary<long, CatalogRelation> AssignOids(
         IEnumerable<string> names, long first, int step, Func<long, string, CatalogRelation> create)
@@ -247,7 +251,7 @@ internal sealed class PgCatalog : IPgCatalog
         return relations;
     }
 
-    /// <summary>Planning and functions are synchronous.</summary>
+    /// <summary>Blocks on the task, because the planner and SQL functions are synchronous.</summary>
     private static T WaitForResult<T>(Task<T> task) => task.GetAwaiter().GetResult();
 
     private CatalogRelation CreateSourceRelation(long oid, string name) =>

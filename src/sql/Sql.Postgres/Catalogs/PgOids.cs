@@ -14,8 +14,8 @@ internal sealed record PgTypeEntry(int Oid, string Name, short Length, char Cate
 }
 
 /// <summary>
-/// The numbers by which PostgreSQL's clients know types. They are the same in every PostgreSQL, and drivers have them
-/// built in.
+/// The OIDs that identify types to PostgreSQL clients. They are the same in every PostgreSQL server, and drivers
+/// hard-code them.
 /// </summary>
 internal static class PgOids
 {
@@ -28,6 +28,7 @@ internal static class PgOids
 
     private static readonly PgTypeEntry[] NonArrayTypes =
     [
+        // OID, name, length, category, OID of the array type, SQL name.
         new(16, "bool", 1, 'B', 1000, "boolean"),
         new(17, "bytea", -1, 'U', 1001, "bytea"),
         new(18, "char", 1, 'Z', 1002, "\"char\""),

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Sql.Postgres.Catalogs;
 
-/// <summary>The four schemas, and the syntax of names in texts.</summary>
+/// <summary>The four schemas of the catalog, and parsing of object names that are given as strings.</summary>
 internal static class PgSchemas
 {
     public const string Catalog = "pg_catalog";
@@ -18,6 +18,7 @@ internal static class PgSchemas
         (16385, Topics, "Topics, with columns that are guessed from their records"),
     ];
 
+    /// <returns>0 if there is no such schema.</returns>
     public static long OidOf(string name) => All.FirstOrDefault(schema => schema.Name == name).Oid;
 
     /// <summary>
@@ -29,31 +30,31 @@ internal static class PgSchemas
         var parts = new List<string>();
         var part = new StringBuilder();
         var isQuoted = false;
-        for (var at = 0; at < text.Length; at++)
+        for (var index = 0; index < text.Length; index++)
         {
-            var next = text[at];
-            var isEscapedQuote = isQuoted && text.AsSpan(at) is ['"', '"', ..];
+            var character = text[index];
+            var isEscapedQuote = isQuoted && text.AsSpan(index) is ['"', '"', ..];
             if (isEscapedQuote)
             {
                 part.Append('"');
-                at++;
+                index++;
             }
-            else if (next == '"')
+            else if (character == '"')
             {
                 isQuoted = !isQuoted;
             }
             else if (isQuoted)
             {
-                part.Append(next);
+                part.Append(character);
             }
-            else if (next == separator)
+            else if (character == separator)
             {
                 parts.Add(part.ToString());
                 part.Clear();
             }
-            else if (!char.IsWhiteSpace(next))
+            else if (!char.IsWhiteSpace(character))
             {
-                part.Append(char.ToLowerInvariant(next));
+                part.Append(char.ToLowerInvariant(character));
             }
         }
 

@@ -7,19 +7,20 @@ internal static class Privileges
 {
     private const string GrantOption = " WITH GRANT OPTION";
 
-    /// <param name="define">Takes a signature and a body.</param>
+    /// <param name="define">Registers a function, given its SQL signature and its implementation.</param>
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
     {
-        // Each function may name a role first, and takes the role and the object by name or by OID.
-        void AddPrivilegeFunction(string name, string columns, Func<PgCatalog, object, string, bool?> hasPrivilege)
+        // Defines all overloads of one function: with and without a leading role argument, and with the role and the
+        // object given by name or by OID.
+        void AddPrivilegeFunction(string name, string columnParameter, Func<PgCatalog, object, string, bool?> hasPrivilege)
         {
             foreach (var objectType in new[] { "text", "oid" })
             {
-                define($"has_{name}_privilege({objectType}, {columns}text) bool", (catalog, args) =>
+                define($"has_{name}_privilege({objectType}, {columnParameter}text) bool", (catalog, args) =>
                     HasAnyPrivilege(args[^1]!, text => hasPrivilege(catalog, args[0]!, text)));
                 foreach (var role in new[] { "name", "oid" })
                 {
-                    define($"has_{name}_privilege({role}, {objectType}, {columns}text) bool", (catalog, args) =>
+                    define($"has_{name}_privilege({role}, {objectType}, {columnParameter}text) bool", (catalog, args) =>
                         IsCurrentUser(catalog, args[0]!)
                             ? HasAnyPrivilege(args[^1]!, text => hasPrivilege(catalog, args[1]!, text))
                             : null);
@@ -57,7 +58,8 @@ internal static class Privileges
     }
 
     /// <summary>
-    /// The user's rights as <c>relacl</c> has them. Null there would tell tools that the owner may update and delete.
+    /// Builds <c>relacl</c> from the user's privileges. It is null only for pg_dump, because tools take null to mean
+    /// that the owner may update and delete.
     /// </summary>
     public static List<object?>? CreateRelationAcl(PgCatalog catalog, CatalogRelation relation)
     {
@@ -77,7 +79,9 @@ internal static class Privileges
         return [AclItems.Format(catalog, catalog.Roles[^1].Oid, letters, PgCatalog.OwnerOid)];
     }
 
-    /// <summary>The rights of other users are not shown: for them the functions give null.</summary>
+    /// <summary>
+    /// Whether the role name or OID is the current user's. For other users, the privilege functions return null.
+    /// </summary>
     private static bool IsCurrentUser(PgCatalog catalog, object role) =>
         role.Equals(catalog.Session.User) || role.Equals(catalog.Roles[^1].Oid);
 

@@ -5,6 +5,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <summary>The rows of pg_catalog that describe relations, their columns and their keys.</summary>
 internal static class RelationRows
 {
+    // The OIDs of the access methods in pg_am.
     public const long Heap = 2;
     public const long Btree = 403;
 
@@ -66,7 +67,8 @@ internal static class RelationRows
             .Select((column, index) => CreateAttributeRow(table.IndexOid, column with { IsRequired = false }, index)));
 
     /// <summary>
-    /// The comments of topics' columns are left out, so that a list of tables with their comments samples no records.
+    /// The rows of pg_description. Comments on the columns of topics are omitted, so that listing tables with their
+    /// comments does not sample any records.
     /// </summary>
     public static IEnumerable<Cells> Descriptions(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
     {
@@ -121,7 +123,7 @@ internal static class RelationRows
                 ("rowsecurity", false),
             ]);
 
-    /// <summary>Nothing is counted, so all counters are null.</summary>
+    /// <summary>A row of table statistics. The server collects none, so all counters are null.</summary>
     public static Cells Statistics(CatalogRelation table) =>
         [("relid", table.Oid), ("schemaname", table.Schema), ("relname", table.Name)];
 

@@ -6,7 +6,10 @@ using Cells = (string Column, object? Value)[];
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>A row of pg_proc.</summary>
-/// <param name="Form">Null for the input and output functions of types, which only the catalog has.</param>
+/// <param name="Form">
+/// The overload that implements the function. Null for the I/O functions of types, which are listed in the catalog but
+/// cannot be called.
+/// </param>
 internal sealed record Routine(
     long Oid, string Name, IReadOnlyList<PgTypeEntry> Parameters, PgTypeEntry Result, PgForm? Form)
 {
@@ -14,7 +17,7 @@ internal sealed record Routine(
 
     public string Returns => Form is { IsTable: true } ? $"SETOF {Result.Shown}" : Result.Shown;
 
-    /// <summary>As a <c>regprocedure</c> shows it.</summary>
+    /// <summary>The name and parameter types, in the text format of <c>regprocedure</c>.</summary>
     public string Signature =>
         $"{PgNames.QuoteIfNeeded(Name)}({string.Join(',', Parameters.Select(type => type.Shown))})";
 
@@ -25,10 +28,13 @@ internal sealed record Routine(
     }
 }
 
-/// <summary>The scalar and set-returning functions of PostgreSQL's dialect, and those that pg_type names.</summary>
+/// <summary>
+/// The functions listed in pg_proc: the dialect's scalar and set-returning functions, and the I/O functions that
+/// pg_type refers to.
+/// </summary>
 internal static class Routines
 {
-    /// <summary>PostgreSQL leaves these numbers unused.</summary>
+    /// <summary>The start of a range of OIDs that PostgreSQL does not use.</summary>
     private const long FirstOid = 8000;
 
     public static IReadOnlyList<Routine> All { get; } = CreateAllRoutines();
@@ -39,7 +45,7 @@ internal static class Routines
         oid >= FirstOid && oid < FirstOid + All.Count ? All[(int)(oid - FirstOid)] : null;
 
     /// <summary>Finds a function by its name alone, as <c>regproc</c> does.</summary>
-    /// <returns>Null also if several have the name.</returns>
+    /// <returns>Null if no function, or more than one overload, has the name.</returns>
     public static Routine? FindByName(string name) => ByName[name].ToList() is [var only] ? only : null;
 
     /// <summary>Finds a function by a text such as <c>lpad(text, integer)</c>.</summary>
@@ -63,7 +69,9 @@ internal static class Routines
         return ByName[nameParts[^1]].FirstOrDefault(routine => types.SequenceEqual(routine.Parameters));
     }
 
-    /// <summary>The input or output function of a type. Drivers recognize arrays by these.</summary>
+    /// <summary>
+    /// Returns the OID of an I/O function of the type. Drivers recognize array types by their I/O functions.
+    /// </summary>
     /// <param name="suffix"><c>in</c>, <c>out</c>, <c>recv</c> or <c>send</c>.</param>
     public static long GetIoFunctionOid(PgTypeEntry type, string suffix) =>
         ByName[GetIoFunctionName(type, suffix)].First().Oid;
@@ -121,12 +129,15 @@ internal static class Routines
     {
         var value = type.IsArray ? GetTypeByName("anyarray") : type;
         PgTypeEntry[] extraParameters = type.IsArray ? [GetTypeByName("oid"), GetTypeByName("int4")] : [];
+        Routine Create(string suffix, PgTypeEntry[] parameters, PgTypeEntry result) =>
+            new(Oid: 0, GetIoFunctionName(type, suffix), parameters, result, Form: null);
+
         return
         [
-            new(0, GetIoFunctionName(type, "in"), [GetTypeByName("cstring"), .. extraParameters], value, null),
-            new(0, GetIoFunctionName(type, "out"), [value], GetTypeByName("cstring"), null),
-            new(0, GetIoFunctionName(type, "recv"), [GetTypeByName("internal"), .. extraParameters], value, null),
-            new(0, GetIoFunctionName(type, "send"), [value], GetTypeByName("bytea"), null),
+            Create("in", [GetTypeByName("cstring"), .. extraParameters], value),
+            Create("out", [value], GetTypeByName("cstring")),
+            Create("recv", [GetTypeByName("internal"), .. extraParameters], value),
+            Create("send", [value], GetTypeByName("bytea")),
         ];
     }
 

@@ -8,6 +8,7 @@ internal static class ServerRows
     /// <summary>PostgreSQL's number for the encoding UTF8.</summary>
     public const int Utf8 = 6;
 
+    /// <summary>The OID of the tablespace <c>pg_default</c>.</summary>
     public const long Tablespace = 1663;
 
     public static IReadOnlyList<(long Oid, string Name)> Collations { get; } =
@@ -57,6 +58,8 @@ internal static class ServerRows
     private static Cells CreateSchemaRow(PgCatalog catalog, long oid, string name)
     {
         var owner = name == PgSchemas.Public && catalog.IsDump ? Dumps.SchemaOwner.Oid : PgCatalog.OwnerOid;
+
+        // The owner has USAGE and CREATE. Role 0, which stands for PUBLIC, has only USAGE.
         List<object?> acl = [AclItems.Format(catalog, owner, "UC", owner), AclItems.Format(catalog, 0, "U", owner)];
         return
         [

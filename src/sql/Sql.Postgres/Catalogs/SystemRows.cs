@@ -3,17 +3,16 @@ using Cells = (string Column, object? Value)[];
 namespace Milena.Sql.Postgres.Catalogs;
 
 /// <summary>
-/// Reads a system table. Tables that are not named here are empty, because Milena has no such things.
+/// Produces the rows of a system table. Tables that describe features Milena does not have are empty.
 /// </summary>
 internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
 {
     private readonly List<Func<CatalogRelation, bool>> _conditions = [];
 
     /// <summary>
-    /// Notes that the query needs only rows with this value in a column. The records of other topics are then not
-    /// sampled.
+    /// Pushes down an equality filter on a column, so that topics excluded by the filter are not sampled.
     /// </summary>
-    /// <param name="value">Gives a value of the column's type.</param>
+    /// <param name="value">Evaluates the value to compare with, in the column's type.</param>
     public void Narrow(string column, Func<object?> value)
     {
         Func<CatalogRelation, object>? getColumnValue = column switch

@@ -43,7 +43,9 @@ internal sealed class SystemTable
 
     public CatalogRelation Relation { get; }
 
-    /// <summary>The columns of <see cref="Relation"/>, and then those that a star leaves out.</summary>
+    /// <summary>
+    /// The columns of <see cref="Relation"/>, followed by the system columns that <c>SELECT *</c> omits.
+    /// </summary>
     public IReadOnlyList<CatalogColumn> Columns { get; }
 
     public static long OidOf(string name) => All[(PgSchemas.Catalog, name)].Relation.Oid;
@@ -72,6 +74,7 @@ internal sealed class SystemTable
         { Name: "bool" } => false,
         { Name: "int2" or "int4" } => 0,
         { Name: "float4" } => 0d,
+        // Type categories: N is numeric, A array, S string, Z internal.
         { Category: 'N' } => 0L,
         { Category: 'A' } => new List<object?>(),
         { Category: 'S' or 'Z' } => "",

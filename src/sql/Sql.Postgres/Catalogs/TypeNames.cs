@@ -13,6 +13,7 @@ internal static class TypeNames
             return item is null || item.IsArray ? item : PgOids.Find(item.ArrayOid);
         }
 
+        // Remove a type modifier such as "(10)".
         var open = text.IndexOf('(', StringComparison.Ordinal);
         var close = text.IndexOf(')', StringComparison.Ordinal);
         if (open > 0 && close > open)

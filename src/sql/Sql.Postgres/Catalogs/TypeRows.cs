@@ -5,6 +5,7 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <summary>The rows of pg_type and pg_range.</summary>
 internal static class TypeRows
 {
+    // The OIDs of the collation "default" and the language "internal".
     public const long DefaultCollation = 100;
     public const long InternalLanguage = 12;
 

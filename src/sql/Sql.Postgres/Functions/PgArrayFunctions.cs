@@ -3,10 +3,10 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>PostgreSQL's functions and operators of arrays, which have one dimension here.</summary>
+/// <summary>PostgreSQL's array functions and operators. They treat arrays as one-dimensional.</summary>
 internal static class PgArrayFunctions
 {
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
         foreach (var (concatenate, append, prepend) in new[]
         {
@@ -14,64 +14,64 @@ internal static class PgArrayFunctions
             ("array_cat", "array_append", "array_prepend"),
         })
         {
-            all.Define(
+            functions.Define(
                 $"{concatenate}(anyarray, anyarray) anyarray",
                 (_, values) => ConcatenateArrays((IList?)values[0], (IList?)values[1]),
                 takesNull: true);
-            all.Define(
+            functions.Define(
                 $"{append}(anyarray, anyelement) anyarray",
                 (_, values) => ConcatenateArrays((IList?)values[0], values[1..]),
                 takesNull: true);
-            all.Define(
+            functions.Define(
                 $"{prepend}(anyelement, anyarray) anyarray",
                 (_, values) => ConcatenateArrays(values[..1], (IList?)values[1]),
                 takesNull: true);
         }
 
-        all.Add(
+        functions.Add(
             "@>(anyarray, anyarray) bool",
             (IList items, IList wanted) => TestMembership(wanted, items).All(isFound => isFound));
-        all.Add(
+        functions.Add(
             "<@(anyarray, anyarray) bool",
             (IList wanted, IList items) => TestMembership(wanted, items).All(isFound => isFound));
-        all.Add(
+        functions.Add(
             "&&(anyarray, anyarray) bool", (IList items, IList wanted) => TestMembership(wanted, items).Contains(true));
-        all.Add("cardinality(anyarray) int4", (IList items) => items.Count);
-        all.Add("array_ndims(anyarray) int4", (IList items) => items.Count > 0 ? 1 : null);
-        all.Add(
+        functions.Add("cardinality(anyarray) int4", (IList items) => items.Count);
+        functions.Add("array_ndims(anyarray) int4", (IList items) => items.Count > 0 ? 1 : null);
+        functions.Add(
             "array_length(anyarray, int4) int4",
             (IList items, int dimension) => items.Count > 0 && dimension == 1 ? items.Count : null);
-        all.Define("array_lower(anyarray, int4) int4", (call, values) =>
+        functions.Define("array_lower(anyarray, int4) int4", (call, values) =>
             values is [IList { Count: > 0 }, 1] ? PgTypes.FirstIndexOf(call.Types[0]) : null);
-        all.Define(
+        functions.Define(
             "array_upper(anyarray, int4) int4",
             (call, values) => values is [IList { Count: > 0 } items, 1]
                 ? PgTypes.FirstIndexOf(call.Types[0]) + items.Count - 1
                 : null);
-        all.Define(
+        functions.Define(
             "array_position(anyarray, anyelement) int4",
             (call, values) => FindPositions(call, values)?.FirstOrDefault(),
             takesNull: true);
-        all.Define(
+        functions.Define(
             "array_position(anyarray, anyelement, int4) int4",
             (call, values) =>
                 FindPositions(call, values)?.FirstOrDefault(at => values[2] is int start && (int)at! >= start),
             takesNull: true);
-        all.Define(
+        functions.Define(
             "array_positions(anyarray, anyelement) int4[]",
             (call, values) => FindPositions(call, values)?.ToList(),
             takesNull: true);
-        all.Define(
+        functions.Define(
             "array_remove(anyarray, anyelement) anyarray",
             (_, values) => EnumerateItems(values[0])?.Where(item => !Values.AreEqual(item, values[1])).ToList(),
             takesNull: true);
-        all.Define(
+        functions.Define(
             "array_replace(anyarray, anyelement, anyelement) anyarray",
             (_, values) =>
                 EnumerateItems(values[0])?.Select(item => Values.AreEqual(item, values[1]) ? values[2] : item).ToList(),
             takesNull: true);
-        all.Define("num_nulls(any, any...) int4", (_, values) => values.Count(value => value is null), takesNull: true);
-        all.Define(
+        functions.Define("num_nulls(any, any...) int4", (_, values) => values.Count(value => value is null), takesNull: true);
+        functions.Define(
             "num_nonnulls(any, any...) int4", (_, values) => values.Count(value => value is not null), takesNull: true);
     }
 
@@ -88,7 +88,7 @@ internal static class PgArrayFunctions
         return [.. EnumerateItems(left) ?? [], .. EnumerateItems(right) ?? []];
     }
 
-    /// <summary>For each wanted value, whether it is among the items. A null is found nowhere.</summary>
+    /// <summary>For each wanted value, returns whether it is among the items. Null never matches.</summary>
     private static IEnumerable<bool> TestMembership(IList wanted, IList items)
     {
         var itemSet = items.Cast<object?>().Select(item => new SqlKey([item])).ToHashSet();

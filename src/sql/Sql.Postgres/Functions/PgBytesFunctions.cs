@@ -6,33 +6,33 @@ namespace Milena.Sql.Postgres.Functions;
 /// <summary>PostgreSQL's functions of <c>bytea</c>.</summary>
 internal static class PgBytesFunctions
 {
-    /// <summary>PostgreSQL breaks Base64 into lines of 76 characters.</summary>
+    /// <summary>PostgreSQL breaks Base64 into lines of 76 characters, which encode 57 bytes each.</summary>
     private const int BytesPerBase64Line = 57;
 
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        all.Add("||(bytea, bytea) bytea", (byte[] left, byte[] right) =>
+        functions.Add("||(bytea, bytea) bytea", (byte[] left, byte[] right) =>
         {
             PgText.CheckLength((long)left.Length + right.Length);
             return (byte[])[.. left, .. right];
         });
-        all.Add("length|octet_length(bytea) int4", (byte[] bytes) => bytes.Length);
-        all.Add(
+        functions.Add("length|octet_length(bytea) int4", (byte[] bytes) => bytes.Length);
+        functions.Add(
             "substring|substr(bytea, int4) bytea", (byte[] bytes, int from) => SliceBytes(bytes, from, long.MaxValue));
-        all.Add("substring|substr(bytea, int4, int4) bytea", (byte[] bytes, int from, int count) =>
+        functions.Add("substring|substr(bytea, int4, int4) bytea", (byte[] bytes, int from, int count) =>
             SliceBytes(bytes, from, PgTextFunctions.GetSubstringEnd(from, count)));
-        all.Add("position(bytea, bytea) int4", (byte[] bytes, byte[] wanted) => bytes.AsSpan().IndexOf(wanted) + 1);
-        all.Add("get_byte(bytea, int4) int4", (byte[] bytes, int index) => GetByte(bytes, index));
-        all.Add(
+        functions.Add("position(bytea, bytea) int4", (byte[] bytes, byte[] wanted) => bytes.AsSpan().IndexOf(wanted) + 1);
+        functions.Add("get_byte(bytea, int4) int4", (byte[] bytes, int index) => GetByte(bytes, index));
+        functions.Add(
             "md5(text) text", (string text) => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(text))));
-        all.Add("md5(bytea) text", (byte[] bytes) => Convert.ToHexStringLower(MD5.HashData(bytes)));
-        all.Add("sha256(bytea) bytea", (byte[] bytes) => SHA256.HashData(bytes));
-        all.Add("sha512(bytea) bytea", (byte[] bytes) => SHA512.HashData(bytes));
-        all.Add("convert_from(bytea, name) text", (byte[] bytes, string encoding) =>
+        functions.Add("md5(bytea) text", (byte[] bytes) => Convert.ToHexStringLower(MD5.HashData(bytes)));
+        functions.Add("sha256(bytea) bytea", (byte[] bytes) => SHA256.HashData(bytes));
+        functions.Add("sha512(bytea) bytea", (byte[] bytes) => SHA512.HashData(bytes));
+        functions.Add("convert_from(bytea, name) text", (byte[] bytes, string encoding) =>
             IsUtf8(encoding) ? PgText.DecodeUtf8(bytes) : Encoding.Latin1.GetString(bytes));
-        all.Add<string, string>("convert_to(text, name) bytea", ConvertToEncoding);
-        all.Add<byte[], string>("encode(bytea, text) text", EncodeBytes);
-        all.Define("decode(text, text) bytea", (call, values) => ((string)values[1]!).ToLowerInvariant() switch
+        functions.Add<string, string>("convert_to(text, name) bytea", ConvertToEncoding);
+        functions.Add<byte[], string>("encode(bytea, text) text", EncodeBytes);
+        functions.Define("decode(text, text) bytea", (call, values) => ((string)values[1]!).ToLowerInvariant() switch
         {
             "hex" => PgText.Parse($@"\x{values[0]}", SqlType.Bytes, call.Context),
             "escape" => PgText.Parse((string)values[0]!, SqlType.Bytes, call.Context),

@@ -3,13 +3,14 @@ using Milena.Sql.Functions;
 namespace Milena.Sql.Postgres.Functions;
 
 /// <summary>One call of a function in a statement.</summary>
-/// <param name="Types">The types of the arguments that the function gets.</param>
+/// <param name="Types">The types of the arguments as they are passed to the function.</param>
 internal sealed record PgCall(PgContext Context, IReadOnlyList<SqlType> Types, SqlType Result)
 {
     public TimeZoneInfo Zone => Context.Session.Zone;
 }
 
 /// <summary>One overload of a function or operator.</summary>
+/// <param name="IsTable">Whether the function returns a set of rows.</param>
 internal sealed record PgForm(
     SqlType[] Parameters, bool IsVariadic, SqlType Result, bool IsTable, Func<PgCall, object?[], object?> Body)
 {
@@ -17,21 +18,27 @@ internal sealed record PgForm(
 
     public bool IsVolatile { get; init; }
 
+    /// <summary>Computes the result type from the argument types; null if the signature determines it.</summary>
     public Func<IReadOnlyList<SqlType>, SqlType>? ResultOf { get; init; }
 }
 
 /// <summary>
-/// The scalar functions and operators of PostgreSQL's dialect. They are made when the first statement needs one.
+/// The registry of scalar functions and operators of the PostgreSQL dialect. It is built on first use.
 /// </summary>
 /// <remarks>
-/// A signature is written as <c>lpad(text, int4) text</c>, with <c>|</c> between several names of a function.
-/// <c>anyelement</c> and <c>anyarray</c> stand for one type and its array, and <c>any</c> and <c>anynonarray</c> for
-/// each argument's own. Three dots make the last parameter variadic. After <c>setof</c>, the body returns an
-/// <c>IEnumerable&lt;object?&gt;</c>. A result such as <c>a:text b:oid</c> is a row with these fields.
+/// A signature is written as <c>lpad(text, int4) text</c>, with these conventions:
+/// <list type="bullet">
+/// <item><c>|</c> separates alternative names of a function.</item>
+/// <item>Within one call, <c>anyelement</c> is a single type and <c>anyarray</c> is an array of that type.</item>
+/// <item><c>any</c> and <c>anynonarray</c> take on the type of each argument independently.</item>
+/// <item><c>...</c> makes the last parameter variadic.</item>
+/// <item>If the result is marked <c>setof</c>, the body returns an <c>IEnumerable&lt;object?&gt;</c>.</item>
+/// <item>A result such as <c>a:text b:oid</c> is a row with those fields.</item>
+/// </list>
 /// </remarks>
 internal sealed class PgFunctions
 {
-    // What an argument adds to the cost of an overload. An exact match costs nothing.
+    // Overload resolution sums these costs over the arguments and picks the cheapest overload. An exact match costs 0.
     private const int PolymorphicCost = 20;
     private const int LiteralAsTextCost = 25;
     private const int LiteralAsNameCost = 30;
@@ -63,7 +70,7 @@ internal sealed class PgFunctions
     /// </param>
     /// <param name="isVolatile">Whether two calls with the same arguments in one statement may differ.</param>
     /// <param name="result">
-    /// Computes the type of the result from those of the arguments, where the signature cannot say it.
+    /// Computes the result type from the argument types, if the signature cannot express it.
     /// </param>
     public void Define(
         string signature,
@@ -115,12 +122,14 @@ internal sealed class PgFunctions
         Define(signature, (_, values) => body((T1)values[0]!, (T2)values[1]!, (T3)values[2]!, (T4)values[3]!));
 
     /// <summary>
-    /// Finds the overload that needs the fewest casts. Of equal ones, the first that was defined wins.
+    /// Finds the overload whose argument conversions cost the least. On a tie, the overload defined first wins.
     /// </summary>
-    /// <remarks>The calls of the returned overload reserve their memory.</remarks>
-    /// <param name="arguments">Their types; null for an untyped literal or parameter.</param>
+    /// <remarks>
+    /// The returned overload's body is wrapped in a <see cref="CallGuard"/>, which reserves memory for each call.
+    /// </remarks>
+    /// <param name="arguments">The argument types; an entry is null for an untyped literal or parameter.</param>
     /// <returns>
-    /// The overload, the types that the arguments must be cast to and that of the result; null if none fits.
+    /// The overload, the types to cast the arguments to, and the result type; null if no overload matches.
     /// </returns>
     public (PgForm Form, SqlType[] Parameters, SqlType Result)? Find(string name, SqlType?[] arguments)
     {
@@ -166,21 +175,21 @@ internal sealed class PgFunctions
 
     private static PgFunctions CreateWithBuiltIns()
     {
-        var all = new PgFunctions();
-        PgArrayFunctions.AddTo(all);
-        PgBytesFunctions.AddTo(all);
-        PgInputFunctions.AddTo(all);
-        PgJsonFunctions.AddTo(all);
-        PgNumberFunctions.AddTo(all);
-        PgPatternFunctions.AddTo(all);
-        PgTextFunctions.AddTo(all);
-        PgTimeFunctions.AddTo(all);
-        PgTimeOperators.AddTo(all);
-        PgSets.AddTo(all);
-        PgSessionFunctions.AddTo(all);
-        Catalogs.CatalogFunctions.AddTo(all);
-        Catalogs.AbsentFunctions.AddTo(all);
-        return all;
+        var functions = new PgFunctions();
+        PgArrayFunctions.AddTo(functions);
+        PgBytesFunctions.AddTo(functions);
+        PgInputFunctions.AddTo(functions);
+        PgJsonFunctions.AddTo(functions);
+        PgNumberFunctions.AddTo(functions);
+        PgPatternFunctions.AddTo(functions);
+        PgTextFunctions.AddTo(functions);
+        PgTimeFunctions.AddTo(functions);
+        PgTimeOperators.AddTo(functions);
+        PgSets.AddTo(functions);
+        PgSessionFunctions.AddTo(functions);
+        Catalogs.CatalogFunctions.AddTo(functions);
+        Catalogs.AbsentFunctions.AddTo(functions);
+        return functions;
     }
 
     private static SqlType ParseType(string name) => name switch
@@ -211,7 +220,9 @@ internal sealed class PgFunctions
         return declared == AnyArray ? new ArrayType(element) : declared;
     }
 
-    /// <summary>The type that <c>anyelement</c> stands for in a call; null if the arguments agree on none.</summary>
+    /// <summary>
+    /// Infers the type that <c>anyelement</c> stands for in a call; null if the arguments have no common type.
+    /// </summary>
     private static SqlType? InferElementType(SqlType[] parameters, SqlType?[] arguments)
     {
         SqlType? element = null;

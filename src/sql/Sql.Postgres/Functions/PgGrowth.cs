@@ -1,8 +1,8 @@
 namespace Milena.Sql.Postgres.Functions;
 
 /// <summary>
-/// The functions of PostgreSQL's dialect that allocate more or less than usual. A test measures every function against
-/// this table.
+/// Estimates how much memory each function of the PostgreSQL dialect allocates relative to its arguments. Only
+/// functions that differ from <see cref="Growth.Usual"/> are listed. A test measures every function against this table.
 /// </summary>
 internal static class PgGrowth
 {

@@ -4,24 +4,24 @@ using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>PostgreSQL's system functions that check or split a text.</summary>
+/// <summary>PostgreSQL's system functions that validate or parse text input.</summary>
 internal static partial class PgInputFunctions
 {
     private static readonly string[] SizeUnits = ["bytes", "kb", "mb", "gb", "tb", "pb"];
 
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        all.Define("pg_input_is_valid(text, text) bool", (call, values) => FindInputError(call, values) is null);
-        all.Define(
+        functions.Define("pg_input_is_valid(text, text) bool", (call, values) => FindInputError(call, values) is null);
+        functions.Define(
             "pg_input_error_info(text, text) message:text detail:text hint:text sql_error_code:text", (call, values) =>
                 FindInputError(call, values) is { } error
                     ? new object?[] { error.Message, null, null, error.State }
                     : new object?[4]);
-        all.Add("pg_size_bytes(text) int8", (string text) => ParseSizeInBytes(text));
-        all.Add("pg_options_to_table(text[]) setof option_name:text option_value:text", (List<object?> options) =>
+        functions.Add("pg_size_bytes(text) int8", (string text) => ParseSizeInBytes(text));
+        functions.Add("pg_options_to_table(text[]) setof option_name:text option_value:text", (List<object?> options) =>
             options.OfType<string>().Select(option => option.Split('=', 2))
                 .Select(object? (parts) => new object?[] { parts[0], parts.ElementAtOrDefault(1) }));
-        all.Define("pg_collation_for(any) text", (call, _) => GetCollationName(call.Types[0]), takesNull: true);
+        functions.Define("pg_collation_for(any) text", (call, _) => GetCollationName(call.Types[0]), takesNull: true);
     }
 
     private static string GetCollationName(SqlType type)
@@ -77,6 +77,7 @@ internal static partial class PgInputFunctions
         return (long)Math.Round(size * (1L << (10 * power)), MidpointRounding.AwayFromZero);
     }
 
+    /// <summary>Matches a number (group 1) and an optional unit (group 2), as in <c>1.5 GB</c>.</summary>
     [GeneratedRegex(@"^\s*([+-]?[0-9.]{1,40}(?:[eE][+-]?[0-9]{1,3})?)\s*([A-Za-z]{0,5})\s*$")]
     private static partial Regex Size();
 }

@@ -4,40 +4,44 @@ using System.Text.Json;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>PostgreSQL's functions and operators of json and jsonb. Those of jsonb also take a STRUCT or MAP.</summary>
+/// <summary>
+/// PostgreSQL's json and jsonb functions and operators. The jsonb versions also accept a STRUCT or MAP.
+/// </summary>
 internal static class PgJsonFunctions
 {
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        AddSharedFunctions(all, "jsonb", isBinary: true);
-        AddSharedFunctions(all, "json", isBinary: false);
-        all.Define(
+        AddSharedFunctions(functions, "jsonb", isBinary: true);
+        AddSharedFunctions(functions, "json", isBinary: false);
+        functions.Define(
             "row_to_json|array_to_json(any) json",
             (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary: false));
-        all.Add(
+        functions.Add(
             "@>(jsonb, jsonb) bool",
             (string whole, string part) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
-        all.Add(
+        functions.Add(
             "<@(jsonb, jsonb) bool",
             (string part, string whole) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
-        all.Add("?(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
-        all.Add("jsonb_exists(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
-        all.Add("?|(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).Overlaps(keys.OfType<string>()));
-        all.Add(
+        functions.Add("?(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
+        functions.Add("jsonb_exists(jsonb, text) bool", (string json, string key) => ParseKeys(json).Contains(key));
+        functions.Add("?|(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).Overlaps(keys.OfType<string>()));
+        functions.Add(
             "?&(jsonb, text[]) bool", (string json, IList keys) => ParseKeys(json).IsSupersetOf(keys.OfType<string>()));
-        all.Add("||(jsonb, jsonb) jsonb", (string left, string right) =>
+        functions.Add("||(jsonb, jsonb) jsonb", (string left, string right) =>
         {
             PgText.CheckLength((long)left.Length + right.Length);
             return ConcatenateJson(PgJson.Parse(left), PgJson.Parse(right));
         });
-        all.Add<string, string>("-(jsonb, text) jsonb", RemoveKey);
-        all.Add<string, int>("-(jsonb, int4) jsonb", RemoveItem);
-        all.Add("jsonb_strip_nulls(jsonb) jsonb", (string json) => StripNulls(PgJson.Parse(json)));
-        all.Add("jsonb_pretty(jsonb) text", (string json) => FormatIndented(PgJson.Parse(json), "\n"));
+        functions.Add<string, string>("-(jsonb, text) jsonb", RemoveKey);
+        functions.Add<string, int>("-(jsonb, int4) jsonb", RemoveItem);
+        functions.Add("jsonb_strip_nulls(jsonb) jsonb", (string json) => StripNulls(PgJson.Parse(json)));
+        functions.Add("jsonb_pretty(jsonb) text", (string json) => FormatIndented(PgJson.Parse(json), "\n"));
     }
 
-    private static void AddSharedFunctions(PgFunctions all, string type, bool isBinary)
+    /// <summary>Adds the functions that exist for both json and jsonb.</summary>
+    private static void AddSharedFunctions(PgFunctions functions, string type, bool isBinary)
     {
+        // Each accessor has two variants: one returns JSON (->, #>), and the other returns text (->>, #>>, …_text).
         var readers = new (string Arrow, string Suffix, SqlType Result, Func<JsonElement, string?> Read)[]
         {
             (">", "", PgTypes.Find(type)!, value => value.GetRawText()),
@@ -47,49 +51,51 @@ internal static class PgJsonFunctions
         {
             var result = PgTypes.NameOf(resultType);
             string? ReadIfFound(JsonElement? found) => found is { } value ? read(value) : null;
-            all.Add(
+            functions.Add(
                 $"-{arrow}({type}, text) {result}",
                 (string json, string key) => ReadIfFound(FindField(PgJson.Parse(json), key)));
-            all.Add(
+            functions.Add(
                 $"-{arrow}({type}, int4) {result}",
                 (string json, int index) => ReadIfFound(FindItem(PgJson.Parse(json), index)));
-            all.Add(
+            functions.Add(
                 $"#{arrow}({type}, text[]) {result}", (string json, IList path) => ReadIfFound(FollowPath(json, path)));
-            all.Define(
+            functions.Define(
                 $"{type}_extract_path{suffix}({type}, text...) {result}",
                 (_, values) => ReadIfFound(FollowPath((string)values[0]!, values[1..])));
-            all.Add($"{type}_array_elements{suffix}({type}) setof {result}", (string json) =>
+            functions.Add($"{type}_array_elements{suffix}({type}) setof {result}", (string json) =>
                 ParseArrayItems(json).Select(object? (item) => read(item)).ToList());
-            all.Define(
+            functions.Define(
                 $"{type}_each{suffix}({type}) setof any",
                 (_, values) => ParseObjectFields((string)values[0]!)
                     .ConvertAll(object? (field) => new object?[] { field.Name, read(field.Value) }),
                 result: _ => new StructType([("key", SqlType.String), ("value", resultType)]));
         }
 
-        all.Add(
+        functions.Add(
             $"{type}_object_keys({type}) setof text",
             (string json) => ParseObjectFields(json).ConvertAll(object? (field) => field.Name));
-        all.Add($"{type}_array_length({type}) int4", (string json) => ParseArrayItems(json).Count());
-        all.Add($"{type}_typeof({type}) text", (string json) => PgJson.Parse(json).ValueKind switch
+        functions.Add($"{type}_array_length({type}) int4", (string json) => ParseArrayItems(json).Count());
+        functions.Add($"{type}_typeof({type}) text", (string json) => PgJson.Parse(json).ValueKind switch
         {
             JsonValueKind.True or JsonValueKind.False => "boolean",
             var kind => kind.ToString().ToLowerInvariant(),
         });
-        all.Define(
+        functions.Define(
             $"to_{type}(any) {type}",
             (call, values) => PgJson.Serialize(values[0], call.Types[0], call.Context, isBinary));
-        all.Define(
+        functions.Define(
             $"{type}_build_array(any...) {type}",
             (call, values) => BuildArray(call, values, isBinary),
             takesNull: true);
-        all.Define(
+        functions.Define(
             $"{type}_build_object(any...) {type}",
             (call, values) => BuildObject(call, values, isBinary),
             takesNull: true);
     }
 
-    /// <summary>Removes a field from an object, or the equal strings from an array.</summary>
+    /// <summary>
+    /// Removes the field with this key from an object, or all strings equal to the key from an array.
+    /// </summary>
     private static string RemoveKey(string json, string key)
     {
         if (PgJson.Parse(json) is { ValueKind: JsonValueKind.Object } value)
@@ -149,7 +155,7 @@ internal static class PgJsonFunctions
     private static JsonElement? FindField(JsonElement value, string key) =>
         value.ValueKind == JsonValueKind.Object && value.TryGetProperty(key, out var field) ? field : null;
 
-    /// <summary>Counts from 0, and from the end where the index is negative.</summary>
+    /// <summary>Finds an array item by its zero-based index. A negative index counts from the end.</summary>
     private static JsonElement? FindItem(JsonElement value, int index)
     {
         if (value.ValueKind != JsonValueKind.Array)
@@ -241,14 +247,15 @@ internal static class PgJsonFunctions
     }
 
     /// <param name="isTop">
-    /// Whether these are the top-level values. Only there can an array contain a bare scalar.
+    /// Whether these are the top-level values. Only at the top level does an array count as containing a bare scalar,
+    /// as in <c>'[1, 2]' @> '1'</c>.
     /// </param>
     private static bool Contains(JsonElement whole, JsonElement part, bool isTop = false) =>
         (whole.ValueKind, part.ValueKind) switch
         {
             (JsonValueKind.Object, JsonValueKind.Object) =>
                 PgJson.GetFields(part)
-                    .TrueForAll(field => FindField(whole, field.Name) is { } own && Contains(own, field.Value)),
+                    .TrueForAll(field => FindField(whole, field.Name) is { } wholeField && Contains(wholeField, field.Value)),
             (JsonValueKind.Array, not JsonValueKind.Object) when isTop || part.ValueKind == JsonValueKind.Array =>
                 AsItems(part).All(wanted => whole.EnumerateArray().Any(item => Contains(item, wanted))),
             _ => JsonElement.DeepEquals(whole, part),
@@ -271,10 +278,12 @@ internal static class PgJsonFunctions
         CallGuard.Reserve((int)Growth.Usual * Sizes.Of(inner));
         string JoinLines(IEnumerable<string> parts) =>
             PgTextFunctions.Join(",", [.. parts.Select(part => inner + part)]) + line;
+        string FormatField((string Name, JsonElement Value) field) =>
+            $"{PgJson.QuoteString(field.Name)}: {FormatIndented(field.Value, inner)}";
+
         return value.ValueKind switch
         {
-            JsonValueKind.Object =>
-                $"{{{JoinLines(PgJson.GetFields(value).Select(field => $"{PgJson.QuoteString(field.Name)}: {FormatIndented(field.Value, inner)}"))}}}",
+            JsonValueKind.Object => $"{{{JoinLines(PgJson.GetFields(value).Select(FormatField))}}}",
             JsonValueKind.Array => $"[{JoinLines(AsItems(value).Select(item => FormatIndented(item, inner)))}]",
             _ => value.GetRawText(),
         };

@@ -3,16 +3,18 @@ using Milena.Sql.Postgres.Analysis;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>PostgreSQL's functions of numbers, and their operators beyond the five of arithmetic.</summary>
+/// <summary>
+/// PostgreSQL's mathematical functions, and its numeric operators other than binary +, -, *, / and %.
+/// </summary>
 internal static class PgNumberFunctions
 {
     private static readonly string[] SizeUnits = ["bytes", "kB", "MB", "GB", "TB", "PB"];
 
     public static void AddTo(PgFunctions all)
     {
-        AddIntegerFunctions(all, PgTypes.Smallint, 16);
-        AddIntegerFunctions(all, SqlType.Integer, 32);
-        AddIntegerFunctions(all, SqlType.Bigint, 64);
+        AddIntegerFunctions(all, PgTypes.Smallint, bits: 16);
+        AddIntegerFunctions(all, SqlType.Integer, bits: 32);
+        AddIntegerFunctions(all, SqlType.Bigint, bits: 64);
         AddDoubleFunctions(all);
         AddNumericFunctions(all);
         foreach (var type in new[] { "int2", "int4", "int8", "numeric", "float4", "float8" })
@@ -48,11 +50,11 @@ internal static class PgNumberFunctions
             return PgCasts.BoxInteger((long)number, type);
         }
 
-        void AddUnary(string sign, Func<Int128, Int128> map) =>
-            all.Add($"{sign}({name}) {name}", (object x) => NarrowToType(map(PgCasts.ToInt64(x))));
-        void AddBinary(string sign, string rightType, Func<long, long, Int128> map) =>
+        void AddUnary(string operation, Func<Int128, Int128> map) =>
+            all.Add($"{operation}({name}) {name}", (object x) => NarrowToType(map(PgCasts.ToInt64(x))));
+        void AddBinary(string operation, string rightType, Func<long, long, Int128> map) =>
             all.Add(
-                $"{sign}({name}, {rightType}) {name}",
+                $"{operation}({name}, {rightType}) {name}",
                 (object x, object y) => NarrowToType(map(PgCasts.ToInt64(x), PgCasts.ToInt64(y))));
         AddUnary("-", x => -x);
         AddUnary("~", x => ~x);
@@ -62,7 +64,8 @@ internal static class PgNumberFunctions
         AddBinary("|", name, (x, y) => x | y);
         AddBinary("#", name, (x, y) => x ^ y);
 
-        // Bits that are shifted out are lost without an error: shifting by the unused bits and back drops them.
+        // A left shift silently discards the bits that overflow the type. The shift is computed in 64 bits, so the
+        // result is shifted left and back by the unused bits to discard them.
         var shiftMask = Math.Max(bits, 32) - 1;
         var unusedBits = 64 - bits;
         AddBinary("<<", "int4", (x, y) => x << (int)(y & shiftMask) << unusedBits >> unusedBits);
@@ -133,6 +136,7 @@ internal static class PgNumberFunctions
             });
         }
 
+        // 17 significant digits are enough to tell any two doubles apart.
         all.Add("width_bucket(float8, float8, float8, int4) int4", (double x, double low, double high, int count) =>
             ComputeWidthBucket(
                 PgNumbers.FromDouble(Math.Clamp(x, double.MinValue, double.MaxValue), 17),
@@ -255,7 +259,9 @@ internal static class PgNumberFunctions
         return (int)(BigInteger.Clamp(Decimals.Unscaled(bucketIndex, 0), -1, count) + 1);
     }
 
-    /// <summary>Takes the next unit from 10,240 on, and rounds halves away from zero.</summary>
+    /// <summary>
+    /// Formats a size, switching to the next larger unit when the number reaches 10,240. Halves round away from zero.
+    /// </summary>
     private static string FormatSize(BigInteger bytes)
     {
         var unit = 0;

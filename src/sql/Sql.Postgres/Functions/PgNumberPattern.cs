@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Postgres.Functions;
 
 /// <summary>
-/// The patterns of <c>to_char</c> for numbers: digits (9, 0), the point (., D), groups (G and a comma), signs (S, MI),
-/// FM and text.
+/// Formats a number with a <c>to_char</c> pattern. Supports digits (9, 0), the decimal point (., D), group separators
+/// (comma, G), signs (S, MI), fill mode (FM) and literal text.
 /// </summary>
 internal static partial class PgNumberPattern
 {
@@ -31,7 +31,9 @@ internal static partial class PgNumberPattern
         return RenderParts(parts, digits, isNegative, isPadded, hasFraction: fractionPlaces.Count > 0);
     }
 
-    /// <returns>Keywords in upper case, and literal text with a leading quote that tells it from them.</returns>
+    /// <returns>
+    /// The pattern's tokens. Keywords are in upper case; literal text is marked by a leading double quote.
+    /// </returns>
     private static List<string> ParsePattern(string pattern)
     {
         var parts = Part().Matches(pattern)
@@ -95,8 +97,8 @@ internal static partial class PgNumberPattern
     private static bool IsDigitPlace(string part) => part is "9" or "0";
 
     /// <summary>
-    /// A character for each place of the pattern: a digit, a space where none is shown, or # if the number is too
-    /// large.
+    /// Returns one character for each digit position of the pattern: a digit, a space for a suppressed digit, or # if
+    /// the number is too large.
     /// </summary>
     private static string FillDigitPlaces(
         string number, List<string> integerPlaces, List<string> fractionPlaces, bool isPadded)
@@ -134,6 +136,7 @@ internal static partial class PgNumberPattern
         return whole.PadLeft(integerPlaces.Count) + fraction.PadRight(fractionPlaces.Count);
     }
 
+    /// <summary>Matches one token of a pattern: a keyword, quoted text, or any other character.</summary>
     [GeneratedRegex(
         """(?<word>FM|MI|EEEE|PR|PL|SG|RN|TH|[90.,DGSVLBC])|"[^"]*"?|.""",
         RegexOptions.IgnoreCase | RegexOptions.Singleline)]

@@ -3,12 +3,13 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>PostgreSQL's operators and functions with patterns.</summary>
+/// <summary>PostgreSQL's pattern matching operators and functions.</summary>
 internal static class PgPatternFunctions
 {
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        var tests = new (string Sign, Func<string, string, bool> Test)[]
+        // ~~ is LIKE and ~ is a regular expression match. A trailing * ignores case, and a leading ! negates.
+        var operators = new (string Sign, Func<string, string, bool> Test)[]
         {
             ("~~", PgPatterns.IsLike),
             ("~~*", (text, pattern) => PgPatterns.IsLike(text.ToLowerInvariant(), pattern.ToLowerInvariant())),
@@ -18,48 +19,51 @@ internal static class PgPatternFunctions
                 (text, pattern) =>
                     PgPatterns.GetRegex(pattern, "i").IsMatch(Allocations.ReserveRegexStack(text, pattern))),
         };
-        foreach (var (sign, test) in tests)
+        foreach (var (symbol, isMatch) in operators)
         {
-            all.Add($"{sign}(text, text) bool", (string text, string pattern) => test(text, pattern));
-            all.Add($"!{sign}(text, text) bool", (string text, string pattern) => !test(text, pattern));
+            functions.Add($"{symbol}(text, text) bool", (string text, string pattern) => isMatch(text, pattern));
+            functions.Add($"!{symbol}(text, text) bool", (string text, string pattern) => !isMatch(text, pattern));
         }
 
-        all.Add<string, string>("like_escape(text, text) text", PgPatterns.NormalizeLikeEscapes);
-        all.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
-        all.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.ConvertSimilarToRegex);
-        all.Define(
+        functions.Add<string, string>("like_escape(text, text) text", PgPatterns.NormalizeLikeEscapes);
+        functions.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.ConvertSimilarToRegex(pattern, @"\"));
+        functions.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.ConvertSimilarToRegex);
+        functions.Define(
             "regexp_substr(text, text) text",
-            (_, values) => FindMatches(values, flagsAt: 2).Select(match => match.Value).FirstOrDefault());
-        all.Define(
+            (_, values) => FindMatches(values, flagsIndex: 2).Select(match => match.Value).FirstOrDefault());
+        functions.Define(
             "substring(text, text) text",
             (_, values) =>
-                FindMatches(values, flagsAt: 2).Select(match => GetCapturedGroups(match)[0]).FirstOrDefault());
-        all.Define(
-            "regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsAt: 2, isAll: true).Count());
+                FindMatches(values, flagsIndex: 2).Select(match => GetCapturedGroups(match)[0]).FirstOrDefault());
+        functions.Define(
+            "regexp_count(text, text) int4", (_, values) => FindMatches(values, flagsIndex: 2, findAll: true).Count());
         foreach (var flags in new[] { "", ", text" })
         {
-            all.Define($"regexp_like(text, text{flags}) bool", (_, values) => FindMatches(values, flagsAt: 2).Any());
-            all.Define(
+            functions.Define($"regexp_like(text, text{flags}) bool", (_, values) => FindMatches(values, flagsIndex: 2).Any());
+            functions.Define(
                 $"regexp_match(text, text{flags}) text[]",
-                (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).FirstOrDefault());
-            all.Define(
+                (_, values) => FindMatches(values, flagsIndex: 2).Select(GetCapturedGroups).FirstOrDefault());
+            functions.Define(
                 $"regexp_matches(text, text{flags}) setof text[]",
-                (_, values) => FindMatches(values, flagsAt: 2).Select(GetCapturedGroups).ToList<object?>());
-            all.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => ReplaceMatches(values));
-            all.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => SplitAtMatches(values));
-            all.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => SplitAtMatches(values));
+                (_, values) => FindMatches(values, flagsIndex: 2).Select(GetCapturedGroups).ToList<object?>());
+            functions.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => ReplaceMatches(values));
+            functions.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => SplitAtMatches(values));
+            functions.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => SplitAtMatches(values));
         }
     }
 
-    /// <summary>The first match of the second argument in the first one, or with the flag g all matches.</summary>
-    private static IEnumerable<Match> FindMatches(object?[] values, int flagsAt, bool isAll = false)
+    /// <summary>
+    /// Matches the pattern (second argument) against the text (first argument). Returns only the first match, unless
+    /// <paramref name="findAll"/> or the flag g is set.
+    /// </summary>
+    private static IEnumerable<Match> FindMatches(object?[] values, int flagsIndex, bool findAll = false)
     {
-        var flags = (string?)values.ElementAtOrDefault(flagsAt) ?? "";
+        var flags = (string?)values.ElementAtOrDefault(flagsIndex) ?? "";
         var text = (string)values[0]!;
         var pattern = (string)values[1]!;
         var regex = PgPatterns.GetRegex(pattern, flags.Replace("g", "", StringComparison.Ordinal));
         var matches = regex.Matches(Allocations.ReserveRegexStack(text, pattern));
-        var isGlobal = isAll || flags.Contains('g', StringComparison.Ordinal);
+        var isGlobal = findAll || flags.Contains('g', StringComparison.Ordinal);
         return Allocations.ReserveMatches(matches).Take(isGlobal ? int.MaxValue : 1);
     }
 
@@ -80,7 +84,7 @@ internal static class PgPatternFunctions
         var replacement = (string)values[2]!;
         var result = new StringBuilder();
         var end = 0;
-        foreach (var match in FindMatches(values, flagsAt: 3))
+        foreach (var match in FindMatches(values, flagsIndex: 3))
         {
             result.Append(text, end, match.Index - end);
             for (var i = 0; i < replacement.Length; i++)
@@ -107,13 +111,16 @@ internal static class PgPatternFunctions
         return result.Append(text.AsSpan(end)).ToString();
     }
 
-    /// <summary>An empty match splits nothing at the ends of the text, or right behind another match.</summary>
+    /// <summary>
+    /// Splits the text at each match. Empty matches are ignored at either end of the text and directly after another
+    /// match.
+    /// </summary>
     private static List<object?> SplitAtMatches(object?[] values)
     {
         var text = (string)values[0]!;
         var parts = new List<object?>();
         var end = 0;
-        foreach (var match in FindMatches(values, flagsAt: 2, isAll: true))
+        foreach (var match in FindMatches(values, flagsIndex: 2, findAll: true))
         {
             var isInsidePart = match.Index > end && match.Index < text.Length;
             if (match.Length > 0 || isInsidePart)

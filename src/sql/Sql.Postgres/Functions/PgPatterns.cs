@@ -30,7 +30,9 @@ internal static class PgPatterns
         ["word"] = WordCharacters,
     };
 
-    /// <summary>A key is the flag for case sensitivity, the flag for newline handling, and then the pattern.</summary>
+    /// <summary>
+    /// The cache key is one character for the case mode, one for the newline mode, and then the pattern.
+    /// </summary>
     private static readonly Cache<RegularExpression> CompiledPatterns = new(CompilePattern);
 
     /// <exception cref="SqlException">The pattern or a flag is invalid.</exception>
@@ -46,6 +48,7 @@ internal static class PgPatterns
             pattern = pattern[(optionsEnd + 1)..];
         }
 
+        // PostgreSQL's defaults: c is case-sensitive, and s treats a newline as an ordinary character.
         var caseMode = 'c';
         var newlineMode = 's';
         foreach (var flag in flags)
@@ -70,8 +73,8 @@ internal static class PgPatterns
     }
 
     /// <summary>
-    /// Matches with LIKE, where a backslash escapes. It backtracks only to the last %, so no pattern takes exponential
-    /// time.
+    /// Matches a LIKE pattern whose escape character is the backslash. The matcher backtracks only to the last %, so no
+    /// pattern takes exponential time.
     /// </summary>
     public static bool IsLike(string text, string pattern)
     {
@@ -121,9 +124,7 @@ internal static class PgPatterns
         return !pattern.AsSpan(patternIndex).ContainsAnyExcept('%');
     }
 
-    /// <summary>
-    /// Rewrites a pattern of LIKE that has another escape character, or none, into one with backslashes.
-    /// </summary>
+    /// <summary>Rewrites a LIKE pattern with a custom (or no) escape character to use the backslash instead.</summary>
     public static string NormalizeLikeEscapes(string pattern, string escape)
     {
         var result = new StringBuilder();
@@ -234,16 +235,19 @@ internal static class PgPatterns
     };
 
     /// <summary>
-    /// Rewrites what PostgreSQL writes differently from Java: classes, the ends of words and texts, and sets.
+    /// Translates the constructs whose syntax differs between PostgreSQL and Java: character classes, word boundaries,
+    /// end anchors and bracketed character sets.
     /// </summary>
     /// <param name="newlineMode">
-    /// With n or p, a negated set takes no line break. With n or w, anchors also match at line breaks.
+    /// In modes n and p, a negated set does not match a line break. In modes n and w, anchors also match at line
+    /// breaks.
     /// </param>
     private static string TranslateToJavaSyntax(string pattern, char newlineMode)
     {
         var result = new StringBuilder();
 
-        // The index of a set's first member, where a bracket is a member too; -1 outside of sets.
+        // The index of the current set's first character, or -1 outside a set. A "]" at that index is a literal and
+        // does not close the set.
         var setStart = -1;
         for (var i = 0; i < pattern.Length; i++)
         {
@@ -304,7 +308,7 @@ internal static class PgPatterns
         return result.ToString();
     }
 
-    private static string TranslateEscape(char sign, bool isInSet) => sign switch
+    private static string TranslateEscape(char escaped, bool isInSet) => escaped switch
     {
         'w' => isInSet ? WordCharacters : $"[{WordCharacters}]",
         'W' => $"[^{WordCharacters}]",
@@ -316,8 +320,8 @@ internal static class PgPatterns
         'B' => @"\\",
         'Z' => @"\z",
         'v' => @"\x0B",
-        _ when char.IsAsciiLetter(sign) && !"AdDsSacefnrtux".Contains(sign, StringComparison.Ordinal) =>
+        _ when char.IsAsciiLetter(escaped) && !"AdDsSacefnrtux".Contains(escaped, StringComparison.Ordinal) =>
             throw new FormatException("invalid escape \\ sequence"),
-        _ => $@"\{sign}",
+        _ => $@"\{escaped}",
     };
 }

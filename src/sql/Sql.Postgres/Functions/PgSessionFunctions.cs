@@ -1,52 +1,52 @@
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>PostgreSQL's functions about the connection.</summary>
+/// <summary>PostgreSQL's functions for session information, settings, the current time and sleeping.</summary>
 internal static class PgSessionFunctions
 {
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        all.Define(
+        functions.Define(
             "current_user|current_role|session_user|user|getpgusername() name", (call, _) => call.Context.Session.User);
-        all.Define("pg_backend_pid() int4", (call, _) => call.Context.Session.ProcessId);
-        all.Define("inet_client_addr() inet", (call, _) => call.Context.Session.ClientEndpoint?.Address);
-        all.Define("inet_client_port() int4", (call, _) => call.Context.Session.ClientEndpoint?.Port);
-        all.Define("inet_server_addr() inet", (call, _) => call.Context.Session.ServerEndpoint?.Address);
-        all.Define("inet_server_port() int4", (call, _) => call.Context.Session.ServerEndpoint?.Port);
-        all.Define(
+        functions.Define("pg_backend_pid() int4", (call, _) => call.Context.Session.ProcessId);
+        functions.Define("inet_client_addr() inet", (call, _) => call.Context.Session.ClientEndpoint?.Address);
+        functions.Define("inet_client_port() int4", (call, _) => call.Context.Session.ClientEndpoint?.Port);
+        functions.Define("inet_server_addr() inet", (call, _) => call.Context.Session.ServerEndpoint?.Address);
+        functions.Define("inet_server_port() int4", (call, _) => call.Context.Session.ServerEndpoint?.Port);
+        functions.Define(
             "current_setting(text) text", (call, values) => GetSetting(call, (string)values[0]!, allowMissing: false));
-        all.Define(
+        functions.Define(
             "current_setting(text, bool) text",
             (call, values) => GetSetting(call, (string)values[0]!, (bool)values[1]!));
-        all.Define("set_config(text, text, bool) text", SetConfig, isVolatile: true);
-        all.Define("current_query() text", (call, _) => call.Context.Session.Query);
-        all.Define("pg_settings_get_flags(text) text[]", (call, values) =>
+        functions.Define("set_config(text, text, bool) text", SetConfig, isVolatile: true);
+        functions.Define("current_query() text", (call, _) => call.Context.Session.Query);
+        functions.Define("pg_settings_get_flags(text) text[]", (call, values) =>
             GetSetting(call, (string)values[0]!, allowMissing: true) is null ? null : new List<object?>());
-        all.Define("pg_sleep(float8) void", (call, values) => Sleep(call, (double)values[0]!), isVolatile: true);
-        all.Define(
+        functions.Define("pg_sleep(float8) void", (call, values) => Sleep(call, (double)values[0]!), isVolatile: true);
+        functions.Define(
             "pg_sleep_for(interval) void",
             (call, values) => Sleep(call, (double)((Interval)values[0]!).Span / 1e6),
             isVolatile: true);
-        all.Define(
+        functions.Define(
             "pg_sleep_until(timestamptz) void", (call, values) => SleepUntil(call, values[0]!), isVolatile: true);
-        all.Define("gen_random_uuid() uuid", (_, _) => Guid.NewGuid().ToString(), isVolatile: true);
-        all.Define(
+        functions.Define("gen_random_uuid() uuid", (_, _) => Guid.NewGuid().ToString(), isVolatile: true);
+        functions.Define(
             "now|current_timestamp|transaction_timestamp() timestamptz",
             (call, _) => PgTimes.BoxTimestamp(GetTransactionStart(call)));
-        all.Define(
+        functions.Define(
             "current_timestamp(int4) timestamptz",
             (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetTransactionStart(call), values)));
-        all.Define("localtimestamp() timestamp", (call, _) => PgTimes.BoxTimestamp(GetLocalTransactionStart(call)));
-        all.Define(
+        functions.Define("localtimestamp() timestamp", (call, _) => PgTimes.BoxTimestamp(GetLocalTransactionStart(call)));
+        functions.Define(
             "localtimestamp(int4) timestamp",
             (call, values) => PgTimes.BoxTimestamp(RoundToPrecision(GetLocalTransactionStart(call), values)));
-        all.Define("localtime() time", (call, _) => PgTimes.BoxTime(PgTimes.TimeOf(GetLocalTransactionStart(call))));
-        all.Define(
+        functions.Define("localtime() time", (call, _) => PgTimes.BoxTime(PgTimes.TimeOf(GetLocalTransactionStart(call))));
+        functions.Define(
             "localtime(int4) time",
             (call, values) =>
                 PgTimes.BoxTime(RoundToPrecision(PgTimes.TimeOf(GetLocalTransactionStart(call)), values)));
-        all.Define("current_date() date", (call, _) => PgTimes.DateOf(GetLocalTransactionStart(call)));
-        all.Define("statement_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(call.Context.StatementStart));
-        all.Define(
+        functions.Define("current_date() date", (call, _) => PgTimes.DateOf(GetLocalTransactionStart(call)));
+        functions.Define("statement_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(call.Context.StatementStart));
+        functions.Define(
             "clock_timestamp() timestamptz",
             (_, _) => PgTimes.Timestamp(TimeProvider.System.GetUtcNow()),
             isVolatile: true);
@@ -86,8 +86,8 @@ internal static class PgSessionFunctions
     }
 
     /// <summary>
-    /// Expressions are evaluated synchronously, so this holds a thread. The limit keeps a forgotten statement from
-    /// holding it for good.
+    /// Blocks the thread, because expressions are evaluated synchronously. The duration is limited so that a forgotten
+    /// statement cannot block a thread indefinitely.
     /// </summary>
     private static string Sleep(PgCall call, double requestedSeconds)
     {

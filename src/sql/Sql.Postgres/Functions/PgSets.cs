@@ -5,30 +5,30 @@ namespace Milena.Sql.Postgres.Functions;
 /// <summary>The functions of PostgreSQL's dialect that return sets of numbers, times and the items of arrays.</summary>
 internal static class PgSets
 {
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        all.Add("unnest(anyarray) setof anyelement", (IList items) => items.Cast<object?>());
+        functions.Add("unnest(anyarray) setof anyelement", (IList items) => items.Cast<object?>());
         foreach (var hasStep in new[] { false, true })
         {
-            all.Define(
+            functions.Define(
                 GetSeriesSignature("int4", hasStep),
                 (_, values) => GenerateIntegerSeries(values).Select(number => (object?)(int)number));
-            all.Define(
+            functions.Define(
                 GetSeriesSignature("int8", hasStep),
                 (_, values) => GenerateIntegerSeries(values).Select(number => (object?)number));
-            all.Define(GetSeriesSignature("numeric", hasStep), (_, values) => GenerateNumericSeries(values));
+            functions.Define(GetSeriesSignature("numeric", hasStep), (_, values) => GenerateNumericSeries(values));
         }
 
-        all.Define(
+        functions.Define(
             "generate_series(timestamptz, timestamptz, interval) setof timestamptz",
             (call, values) => GenerateTimeSeries(values, call.Zone));
-        all.Define(
+        functions.Define(
             "generate_series(timestamp, timestamp, interval) setof timestamp",
-            (_, values) => GenerateTimeSeries(values, null));
-        all.Define("generate_subscripts(any, int4) setof int4", (call, values) => GenerateSubscripts(call, values));
-        all.Define(
+            (_, values) => GenerateTimeSeries(values, zone: null));
+        functions.Define("generate_subscripts(any, int4) setof int4", (call, values) => GenerateSubscripts(call, values));
+        functions.Define(
             "generate_subscripts(any, int4, bool) setof int4", (call, values) => GenerateSubscripts(call, values));
-        all.Define(
+        functions.Define(
             "_PG_EXPANDARRAY(anyarray) setof any",
             (_, values) =>
                 ((IList)values[0]!).Cast<object?>().Select((item, index) => (object?)new[] { item, index + 1 }),
@@ -53,7 +53,7 @@ internal static class PgSets
             throw CreateZeroStepError();
         }
 
-        // Int128 keeps the step past the last value from overflowing.
+        // The counter is an Int128 so that it cannot overflow when it steps past the last value.
         for (Int128 number = PgCasts.ToInt64(values[0]!); step > 0 ? number <= last : number >= last; number += step)
         {
             yield return (long)number;
@@ -70,7 +70,8 @@ internal static class PgSets
         GenerateSeries(
             values, Int128.Sign(((Interval)values[2]!).Span), time => PgTimes.Add(time, (Interval)values[2]!, zone));
 
-    /// <param name="values">Begin with the first and the last value.</param>
+    /// <param name="values">The SQL arguments. The first two are the start and the inclusive end of the series.</param>
+    /// <param name="direction">The sign of the step.</param>
     private static IEnumerable<object?> GenerateSeries(object?[] values, int direction, Func<object, object> next)
     {
         if (direction == 0)
@@ -94,6 +95,7 @@ internal static class PgSets
                 $"function generate_subscripts({PgTypes.Display(call.Types[0])}, integer) does not exist");
         }
 
+        // Descend through the first item of each level to the requested dimension; null if there is no such dimension.
         var items = (IList?)values[0];
         for (var dimension = (int)values[1]!; dimension != 1 && items is not null; dimension--)
         {

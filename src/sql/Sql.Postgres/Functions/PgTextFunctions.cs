@@ -7,89 +7,89 @@ using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>PostgreSQL's functions of texts. They count characters from 1.</summary>
+/// <summary>PostgreSQL's string functions. Character positions are one-based.</summary>
 internal static partial class PgTextFunctions
 {
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        AddConcatenationFunctions(all);
-        AddCharacterFunctions(all);
-        AddSubstringFunctions(all);
-        AddEditingFunctions(all);
-        AddConversionFunctions(all);
+        AddConcatenationFunctions(functions);
+        AddCharacterFunctions(functions);
+        AddSubstringFunctions(functions);
+        AddEditingFunctions(functions);
+        AddConversionFunctions(functions);
     }
 
-    private static void AddConcatenationFunctions(PgFunctions all)
+    private static void AddConcatenationFunctions(PgFunctions functions)
     {
-        all.Add("||(text, text) text", (string left, string right) => Join("", [left, right]));
-        all.Define(
+        functions.Add("||(text, text) text", (string left, string right) => Join("", [left, right]));
+        functions.Define(
             "||(text, anynonarray) text",
             (call, values) => Join("", [(string)values[0]!, CastArgumentToText(call, values, 1)!]));
-        all.Define(
+        functions.Define(
             "||(anynonarray, text) text",
             (call, values) => Join("", [CastArgumentToText(call, values, 0)!, (string)values[1]!]));
-        all.Define(
+        functions.Define(
             "concat(any, any...) text",
             (call, values) => Join("", FormatNonNullArguments(call, values, 0)),
             takesNull: true);
-        all.Define(
+        functions.Define(
             "concat_ws(text, any...) text",
             (call, values) =>
                 values[0] is string separator ? Join(separator, FormatNonNullArguments(call, values, 1)) : null,
             takesNull: true);
-        all.Define(
+        functions.Define(
             "format(text, any...) text",
             (call, values) => values[0] is string form ? ExpandFormatString(form, call, values) : null,
             takesNull: true);
     }
 
-    private static void AddCharacterFunctions(PgFunctions all)
+    private static void AddCharacterFunctions(PgFunctions functions)
     {
-        all.Add("lower(text) text", (string text) => text.ToLowerInvariant());
-        all.Add("upper(text) text", (string text) => text.ToUpperInvariant());
-        all.Add<string>("initcap(text) text", CapitalizeWords);
-        all.Add("length|char_length|character_length(text) int4", (string text) => CodePoints.Count(text));
-        all.Add("octet_length(text) int4", (string text) => Encoding.UTF8.GetByteCount(text));
-        all.Add("bit_length(text) int4", (string text) => 8 * Encoding.UTF8.GetByteCount(text));
-        all.Add("ascii(text) int4", (string text) => text.EnumerateRunes().FirstOrDefault().Value);
-        all.Add<int>("chr(int4) text", ConvertCodePoint);
+        functions.Add("lower(text) text", (string text) => text.ToLowerInvariant());
+        functions.Add("upper(text) text", (string text) => text.ToUpperInvariant());
+        functions.Add<string>("initcap(text) text", CapitalizeWords);
+        functions.Add("length|char_length|character_length(text) int4", (string text) => CodePoints.Count(text));
+        functions.Add("octet_length(text) int4", (string text) => Encoding.UTF8.GetByteCount(text));
+        functions.Add("bit_length(text) int4", (string text) => 8 * Encoding.UTF8.GetByteCount(text));
+        functions.Add("ascii(text) int4", (string text) => text.EnumerateRunes().FirstOrDefault().Value);
+        functions.Add<int>("chr(int4) text", ConvertCodePoint);
     }
 
-    private static void AddSubstringFunctions(PgFunctions all)
+    private static void AddSubstringFunctions(PgFunctions functions)
     {
-        all.Add(
+        functions.Add(
             "substring|substr(text, int4) text",
             (string text, int from) => CodePoints.Substring(text, from - 1L, long.MaxValue));
-        all.Add("substring|substr(text, int4, int4) text", (string text, int from, int count) =>
+        functions.Add("substring|substr(text, int4, int4) text", (string text, int from, int count) =>
             CodePoints.Substring(text, from - 1L, GetSubstringEnd(from, count)));
-        all.Add(
+        functions.Add(
             "overlay(text, text, int4) text",
             (string text, string part, int from) => Overlay(text, part, from, CodePoints.Count(part)));
-        all.Add<string, string, int, int>("overlay(text, text, int4, int4) text", Overlay);
-        all.Add("left(text, int4) text", (string text, int count) =>
+        functions.Add<string, string, int, int>("overlay(text, text, int4, int4) text", Overlay);
+        functions.Add("left(text, int4) text", (string text, int count) =>
         {
             var end = count < 0 ? CodePoints.Count(text) + count : count;
             return CodePoints.Substring(text, 0, end);
         });
-        all.Add("right(text, int4) text", (string text, int count) =>
+        functions.Add("right(text, int4) text", (string text, int count) =>
         {
             var start = count < 0 ? -(long)count : CodePoints.Count(text) - count;
             return CodePoints.Substring(text, start, long.MaxValue);
         });
-        all.Add("position|strpos(text, text) int4", (string text, string substring) =>
+        functions.Add("position|strpos(text, text) int4", (string text, string substring) =>
         {
             var index = text.IndexOf(substring, StringComparison.Ordinal);
             return index < 0 ? 0 : CodePoints.Count(text.AsSpan(0, index)) + 1;
         });
         foreach (var name in new[] { "starts_with", "^@" })
         {
-            all.Add(
+            functions.Add(
                 $"{name}(text, text) bool",
                 (string text, string start) => text.StartsWith(start, StringComparison.Ordinal));
         }
     }
 
-    private static void AddEditingFunctions(PgFunctions all)
+    private static void AddEditingFunctions(PgFunctions functions)
     {
         foreach (var (name, isLeft, isRight) in new[]
         {
@@ -98,47 +98,47 @@ internal static partial class PgTextFunctions
             ("btrim", true, true),
         })
         {
-            all.Add($"{name}(text) text", (string text) => TrimCharacters(text, " ", isLeft, isRight));
-            all.Add(
+            functions.Add($"{name}(text) text", (string text) => TrimCharacters(text, " ", isLeft, isRight));
+            functions.Add(
                 $"{name}(text, text) text",
                 (string text, string characters) => TrimCharacters(text, characters, isLeft, isRight));
         }
 
         foreach (var (name, isLeft) in new[] { ("lpad", true), ("rpad", false) })
         {
-            all.Add($"{name}(text, int4) text", (string text, int length) => PadToLength(text, length, " ", isLeft));
-            all.Add(
+            functions.Add($"{name}(text, int4) text", (string text, int length) => PadToLength(text, length, " ", isLeft));
+            functions.Add(
                 $"{name}(text, int4, text) text",
                 (string text, int length, string fill) => PadToLength(text, length, fill, isLeft));
         }
 
-        all.Add<string, int>("repeat(text, int4) text", Repeat);
-        all.Add("reverse(text) text", (string text) => string.Concat(text.EnumerateRunes().Reverse()));
-        all.Add("replace(text, text, text) text", (string text, string old, string replacement) =>
+        functions.Add<string, int>("repeat(text, int4) text", Repeat);
+        functions.Add("reverse(text) text", (string text) => string.Concat(text.EnumerateRunes().Reverse()));
+        functions.Add("replace(text, text, text) text", (string text, string old, string replacement) =>
             old.Length == 0 ? text : Join(replacement, Allocations.ReserveAndSplit(text, old)));
-        all.Add<string, string, string>("translate(text, text, text) text", Translate);
-        all.Add<string, string, int>("split_part(text, text, int4) text", SplitPart);
+        functions.Add<string, string, string>("translate(text, text, text) text", Translate);
+        functions.Add<string, string, int>("split_part(text, text, int4) text", SplitPart);
     }
 
-    private static void AddConversionFunctions(PgFunctions all)
+    private static void AddConversionFunctions(PgFunctions functions)
     {
         foreach (var (name, result) in new[] { ("string_to_array", "text[]"), ("string_to_table", "setof text") })
         {
-            all.Define($"{name}(text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
-            all.Define($"{name}(text, text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
+            functions.Define($"{name}(text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
+            functions.Define($"{name}(text, text, text) {result}", (_, values) => SplitToArray(values), takesNull: true);
         }
 
-        all.Define("array_to_string(anyarray, text) text", JoinItems, takesNull: true);
-        all.Define("array_to_string(anyarray, text, text) text", JoinItems, takesNull: true);
-        all.Add<string>("quote_ident(text) text", PgNames.QuoteIfNeeded);
-        all.Define("quote_literal(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)));
-        all.Define(
+        functions.Define("array_to_string(anyarray, text) text", JoinItems, takesNull: true);
+        functions.Define("array_to_string(anyarray, text, text) text", JoinItems, takesNull: true);
+        functions.Add<string>("quote_ident(text) text", PgNames.QuoteIfNeeded);
+        functions.Define("quote_literal(any) text", (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)));
+        functions.Define(
             "quote_nullable(any) text",
             (call, values) => QuoteLiteral(CastArgumentToText(call, values, 0)),
             takesNull: true);
-        all.Add<string>("parse_ident(text) text[]", ParseIdentifiers);
-        all.Add("to_hex(int4) text", (int number) => number.ToString("x", CultureInfo.InvariantCulture));
-        all.Add("to_hex(int8) text", (long number) => number.ToString("x", CultureInfo.InvariantCulture));
+        functions.Add<string>("parse_ident(text) text[]", ParseIdentifiers);
+        functions.Add("to_hex(int4) text", (int number) => number.ToString("x", CultureInfo.InvariantCulture));
+        functions.Add("to_hex(int8) text", (long number) => number.ToString("x", CultureInfo.InvariantCulture));
     }
 
     /// <summary>The exclusive, zero-based end of a substring whose start is one-based.</summary>
@@ -152,7 +152,7 @@ internal static partial class PgTextFunctions
         return from - 1L + count;
     }
 
-    /// <summary>Joins texts, unless the result would be too long.</summary>
+    /// <summary>Joins strings. Throws if the result would exceed the length limit.</summary>
     public static string Join(string separator, IReadOnlyList<string> parts)
     {
         PgText.CheckLength(parts.Sum(part => (long)part.Length + separator.Length) - separator.Length);
@@ -191,7 +191,7 @@ internal static partial class PgTextFunctions
         return parts.ElementAtOrDefault(index) ?? "";
     }
 
-    /// <summary>An argument as a cast to text gives it.</summary>
+    /// <summary>Converts an argument in the same way as a cast to text.</summary>
     private static string? CastArgumentToText(PgCall call, object?[] values, int index) => values[index] switch
     {
         null => null,
@@ -201,7 +201,9 @@ internal static partial class PgTextFunctions
         var value => PgText.Format(value, call.Types[index], call.Context),
     };
 
-    /// <summary>The arguments from an index that are not null, as clients see them.</summary>
+    /// <summary>
+    /// Formats the non-null arguments, starting at index <paramref name="from"/>, in the text format sent to clients.
+    /// </summary>
     private static List<string> FormatNonNullArguments(PgCall call, object?[] values, int from) =>
         [.. values.Index().Skip(from).Where(entry => entry.Item is not null).Select(
             entry => PgText.Format(entry.Item!, call.Types[entry.Index], call.Context))];
@@ -343,11 +345,11 @@ internal static partial class PgTextFunctions
             token.Kind == TokenKind.Word ? text[token.Start..token.End].ToLowerInvariant() : token.Text;
     }
 
-    private static string ExpandFormatString(string form, PgCall call, object?[] values)
+    private static string ExpandFormatString(string format, PgCall call, object?[] values)
     {
         var index = 0;
         var length = 0L;
-        return Placeholder().Replace(form, match =>
+        return Placeholder().Replace(format, match =>
         {
             if (Allocations.ReserveMatch(match).Value == "%%")
             {
@@ -376,7 +378,7 @@ internal static partial class PgTextFunctions
                 var other => throw SqlError.Of(
                     SqlError.InvalidParameterValue, $"unrecognized format() type specifier \"{other}\""),
             };
-            // The value is formatted again for each placeholder.
+            // Reserve memory per placeholder, because several placeholders may format the same argument.
             CallGuard.Reserve(values[index] is string ? Sizes.Of(text) : (int)Growth.Usual * Sizes.Of(values[index]));
             var width = int.Parse("0" + match.Groups["width"].Value, CultureInfo.InvariantCulture);
             text = PadToLength(
@@ -387,6 +389,7 @@ internal static partial class PgTextFunctions
         });
     }
 
+    /// <summary>Matches a placeholder of <c>format()</c>: <c>%[index$][-][width]kind</c>.</summary>
     [GeneratedRegex(@"%(?:(?<index>[0-9]{1,9})\$)?(?<left>-)?(?<width>[0-9]{0,9})(?<kind>.?)")]
     private static partial Regex Placeholder();
 }

@@ -54,6 +54,7 @@ internal static class PgTimeFields
         local = PgTimes.Day * unit switch
         {
             "day" => days,
+            // Weeks start on Monday, but WeekdayOf counts from Sunday.
             "week" => days - ((PgTimes.WeekdayOf(days) + 6) % 7),
             "month" => PgTimes.DateOf(year, month, 1),
             "quarter" => PgTimes.DateOf(year, month - ((month - 1) % 3), 1),
@@ -164,6 +165,7 @@ internal static class PgTimeFields
         "decade" => span.Months / 120,
         "century" => span.Months / 1200,
         "millennium" => span.Months / 12_000,
+        // As in PostgreSQL, a year counts as 365.25 days and a month as 30 days.
         "epoch" =>
             (((span.Months / 12 * 365.25m) + (span.Months % 12 * 30) + span.Days) * 86_400) + (span.Micros * 0.000001m),
         _ => null,

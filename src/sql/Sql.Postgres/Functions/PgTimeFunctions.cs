@@ -3,33 +3,35 @@ namespace Milena.Sql.Postgres.Functions;
 /// <summary>PostgreSQL's functions of dates, times and intervals.</summary>
 internal static class PgTimeFunctions
 {
-    /// <summary>About the most seconds that fit into a <see cref="long"/> of microseconds.</summary>
+    /// <summary>
+    /// Approximately the largest number of seconds that a <see cref="long"/> can hold as microseconds.
+    /// </summary>
     private const double MaxEpochSeconds = 9.2e12;
 
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
-        AddFieldExtraction(all);
-        AddTimestampFunctions(all);
-        AddConversions(all);
-        AddConstructors(all);
+        AddFieldExtraction(functions);
+        AddTimestampFunctions(functions);
+        AddConversions(functions);
+        AddConstructors(functions);
     }
 
-    private static void AddFieldExtraction(PgFunctions all)
+    private static void AddFieldExtraction(PgFunctions functions)
     {
         foreach (var type in new[] { "timestamptz", "timestamp", "date", "time", "interval" })
         {
-            all.Define($"extract(text, {type}) numeric", (call, values) =>
+            functions.Define($"extract(text, {type}) numeric", (call, values) =>
                 PgTimeFields.Extract((string)values[0]!, values[1]!, call.Types[1], call.Zone));
         }
 
         foreach (var type in new[] { "timestamptz", "timestamp", "time", "interval" })
         {
-            all.Define(
+            functions.Define(
                 $"date_part(text, {type}) float8",
                 (call, values) => ExtractAsDouble((string)values[0]!, values[1]!, call.Types[1], call.Zone));
         }
 
-        all.Define(
+        functions.Define(
             "date_part(text, date) float8",
             (call, values) => ExtractAsDouble(
                 (string)values[0]!,
@@ -38,77 +40,79 @@ internal static class PgTimeFunctions
                 call.Zone));
     }
 
-    private static void AddTimestampFunctions(PgFunctions all)
+    private static void AddTimestampFunctions(PgFunctions functions)
     {
         foreach (var type in new[] { "timestamptz", "timestamp" })
         {
             TimeZoneInfo? GetZone(PgCall call) => type == "timestamp" ? null : call.Zone;
             long ToLocalMicros(PgCall call, object? time) =>
                 GetZone(call) is { } zone ? PgZones.ToLocal(PgTimes.MicrosOf(time!), zone) : PgTimes.MicrosOf(time!);
-            all.Define(
+            functions.Define(
                 $"date_trunc(text, {type}) {type}",
                 (call, values) => PgTimeFields.Truncate((string)values[0]!, values[1]!, GetZone(call)));
-            all.Add<Interval, object, object>($"date_bin(interval, {type}, {type}) {type}", ComputeDateBin);
-            all.Define(
+            functions.Add<Interval, object, object>($"date_bin(interval, {type}, {type}) {type}", ComputeDateBin);
+            functions.Define(
                 $"age({type}, {type}) interval",
                 (call, values) => ComputeAge(ToLocalMicros(call, values[0]), ToLocalMicros(call, values[1])));
-            all.Define($"age({type}) interval", (call, values) =>
+            functions.Define($"age({type}) interval", (call, values) =>
                 ComputeAge(
                     PgTimes.DateOf(PgSessionFunctions.GetLocalTransactionStart(call)) * PgTimes.Day,
                     ToLocalMicros(call, values[0])));
-            all.Add($"isfinite({type}) bool", (object time) => !PgTimes.IsInfinite(PgTimes.MicrosOf(time)));
-            all.Define($"to_char({type}, text) text", (call, values) =>
+            functions.Add($"isfinite({type}) bool", (object time) => !PgTimes.IsInfinite(PgTimes.MicrosOf(time)));
+            functions.Define($"to_char({type}, text) text", (call, values) =>
                 PgTimePattern.Format(PgTimes.MicrosOf(values[0]!), GetZone(call), (string)values[1]!));
         }
 
-        all.Add("isfinite(date) bool", (int date) => !PgTimes.IsInfiniteDate(date));
-        all.Add("date_trunc(text, timestamptz, text) timestamptz", (string field, object time, string zone) =>
+        functions.Add("isfinite(date) bool", (int date) => !PgTimes.IsInfiniteDate(date));
+        functions.Add("date_trunc(text, timestamptz, text) timestamptz", (string field, object time, string zone) =>
             PgTimeFields.Truncate(field, time, PgZones.FindPreferringAbbreviation(zone)));
-        all.Add(
+        functions.Add(
             "date_trunc(text, interval) interval", (string field, Interval span) => PgTimeFields.Truncate(field, span));
     }
 
-    private static void AddConversions(PgFunctions all)
+    private static void AddConversions(PgFunctions functions)
     {
-        all.Add("timezone(text, timestamptz) timestamp", (string zone, object time) =>
+        functions.Add("timezone(text, timestamptz) timestamp", (string zone, object time) =>
             PgTimes.BoxTimestamp(PgZones.ToLocal(PgTimes.MicrosOf(time), PgZones.FindPreferringAbbreviation(zone))));
-        all.Add("timezone(text, timestamp) timestamptz", (string zone, object time) =>
+        functions.Add("timezone(text, timestamp) timestamptz", (string zone, object time) =>
             PgTimes.BoxTimestamp(PgZones.ToUtc(PgTimes.MicrosOf(time), PgZones.FindPreferringAbbreviation(zone))));
-        all.Add(
+        functions.Add(
             "timezone(interval, timestamptz) timestamp",
-            (Interval offset, object time) => PgTimes.Add(time, CheckUtcOffset(offset), null));
-        all.Add(
+            (Interval offset, object time) => PgTimes.Add(time, CheckUtcOffset(offset), zone: null));
+        functions.Add(
             "timezone(interval, timestamp) timestamptz",
-            (Interval offset, object time) => PgTimes.Add(time, -CheckUtcOffset(offset), null));
-        all.Add("to_char(interval, text) text", (Interval span, string pattern) => PgTimePattern.Format(span, pattern));
-        all.Add<double>("to_timestamp(float8) timestamptz", ConvertEpochSeconds);
-        all.Define("to_timestamp(text, text) timestamptz", (call, values) =>
+            (Interval offset, object time) => PgTimes.Add(time, -CheckUtcOffset(offset), zone: null));
+        functions.Add("to_char(interval, text) text", (Interval span, string pattern) => PgTimePattern.Format(span, pattern));
+        functions.Add<double>("to_timestamp(float8) timestamptz", ConvertEpochSeconds);
+        functions.Define("to_timestamp(text, text) timestamptz", (call, values) =>
         {
             var (local, offset) = PgTimePattern.Parse((string)values[0]!, (string)values[1]!);
             return PgTimes.BoxTimestamp(offset is null ? PgZones.ToUtc(local, call.Zone) : local - offset.Value);
         });
-        all.Add(
+        functions.Add(
             "to_date(text, text) date",
             (string text, string pattern) => PgTimes.DateOf(PgTimePattern.Parse(text, pattern).Local));
     }
 
-    private static void AddConstructors(PgFunctions all)
+    private static void AddConstructors(PgFunctions functions)
     {
-        all.Define("make_date(int4, int4, int4) date", (_, values) => MakeDate(values));
-        all.Define("make_time(int4, int4, float8) time", (_, values) => PgTimes.BoxTime(MakeTime(values)));
+        functions.Define("make_date(int4, int4, int4) date", (_, values) => MakeDate(values));
+        functions.Define("make_time(int4, int4, float8) time", (_, values) => PgTimes.BoxTime(MakeTime(values)));
+
+        // Year, month, day, hour, minute, second.
         const string Parts = "int4, int4, int4, int4, int4, float8";
-        all.Define(
+        functions.Define(
             $"make_timestamp({Parts}) timestamp", (_, values) => PgTimes.BoxTimestamp(MakeLocalTimestamp(values)));
-        all.Define(
+        functions.Define(
             $"make_timestamptz({Parts}) timestamptz",
             (call, values) => PgTimes.BoxTimestamp(PgZones.ToUtc(MakeLocalTimestamp(values), call.Zone)));
-        all.Define(
+        functions.Define(
             $"make_timestamptz({Parts}, text) timestamptz",
             (call, values) => PgText.Parse(
                 $"{PgTimeTexts.FormatTimestamp(MakeLocalTimestamp(values), null)} {values[6]}",
                 PgTypes.TimestampTz,
                 call.Context));
-        all.Define($"make_interval(int4, {Parts}) interval", (_, values) => MakeInterval(values));
+        functions.Define($"make_interval(int4, {Parts}) interval", (_, values) => MakeInterval(values));
     }
 
     /// <param name="parts">Years, months, weeks, days, hours, minutes and seconds.</param>
@@ -214,7 +218,10 @@ internal static class PgTimeFunctions
         return PgTimes.BoxTimestamp(checked(micros - PgTimes.Modulo(micros - start, size)));
     }
 
-    /// <summary>Subtracts field by field. Missing days are borrowed from the month of the earlier time.</summary>
+    /// <summary>
+    /// Subtracts two timestamps field by field. If the days come out negative, one month is borrowed, with the length
+    /// of the earlier timestamp's month.
+    /// </summary>
     private static Interval ComputeAge(long later, long earlier)
     {
         if (PgTimes.IsInfinite(later) || PgTimes.IsInfinite(earlier))

@@ -5,8 +5,8 @@ using Milena.Sql.Functions;
 namespace Milena.Sql.Postgres.Functions;
 
 /// <summary>
-/// The patterns of <c>to_char</c>, <c>to_date</c> and <c>to_timestamp</c>, such as <c>YYYY-MM-DD HH24:MI</c>, with
-/// English names.
+/// Formats and parses times with the patterns of <c>to_char</c>, <c>to_date</c> and <c>to_timestamp</c>, such as
+/// <c>YYYY-MM-DD HH24:MI</c>. Month and day names are English.
 /// </summary>
 internal static partial class PgTimePattern
 {
@@ -62,7 +62,7 @@ internal static partial class PgTimePattern
     public static string? Format(Interval span, string pattern) =>
         Format(pattern, part => FormatCommonField(part, span.Months / 12, span.Months % 12, span.Days, span.Micros));
 
-    /// <returns>The time that the text shows, and its offset from UTC if it has one.</returns>
+    /// <returns>The parsed local time and, if the text has one, its UTC offset. Both are in microseconds.</returns>
     public static (long Local, long? Offset) Parse(string text, string pattern)
     {
         var fields = ReadFields(text, ParsedPatterns.Get(pattern));
@@ -121,29 +121,33 @@ internal static partial class PgTimePattern
         return new Part(Key: "", literal, IsFilled: true, Suffix: "");
     }
 
+    /// <summary>
+    /// Reads the numeric value of each pattern keyword from the text. The extra key "sign" holds the sign of the UTC
+    /// offset.
+    /// </summary>
     private static Dictionary<string, int> ReadFields(string text, Part[] parts)
     {
         var fields = new Dictionary<string, int>();
-        var at = 0;
-        for (var i = 0; i < parts.Length && at < text.Length; i++)
+        var position = 0;
+        for (var i = 0; i < parts.Length && position < text.Length; i++)
         {
             var part = parts[i];
             var nextKey = i + 1 < parts.Length ? parts[i + 1].Key : "";
             if (part.Key.Length > 0)
             {
-                at += Math.Max(0, text.AsSpan(at).IndexOfAnyExcept(' '));
-                at += ReadField(part.Key, text, at, isFixedWidth: nextKey.Length > 0 && part.IsFilled, fields);
-                at += part.Suffix.Length;
+                position += Math.Max(0, text.AsSpan(position).IndexOfAnyExcept(' '));
+                position += ReadField(part.Key, text, position, isFixedWidth: nextKey.Length > 0 && part.IsFilled, fields);
+                position += part.Suffix.Length;
                 continue;
             }
 
             // A separator in the pattern matches any separator in the text, except for the sign of a time zone offset.
             var isSeparator = part.Text is [var character] && !char.IsLetterOrDigit(character);
-            var isSeparatorOmitted = isSeparator && char.IsLetterOrDigit(text[at]);
-            var isAtOffsetSign = text[at] is '+' or '-' && nextKey == "TZH";
+            var isSeparatorOmitted = isSeparator && char.IsLetterOrDigit(text[position]);
+            var isAtOffsetSign = text[position] is '+' or '-' && nextKey == "TZH";
             if (!isSeparatorOmitted && !isAtOffsetSign)
             {
-                at += part.Text.Length;
+                position += part.Text.Length;
             }
         }
 
@@ -157,18 +161,18 @@ internal static partial class PgTimePattern
 
     /// <summary>Reads one field.</summary>
     /// <param name="isFixedWidth">
-    /// Whether another field follows without a separator, so that this one has no more digits than its name has
-    /// letters.
+    /// Whether another field follows without a separator, as in <c>YYYYMMDD</c>. This field is then limited to its
+    /// standard number of digits.
     /// </param>
     /// <returns>How many characters were read.</returns>
-    private static int ReadField(string key, string text, int at, bool isFixedWidth, Dictionary<string, int> fields)
+    private static int ReadField(string key, string text, int position, bool isFixedWidth, Dictionary<string, int> fields)
     {
         if (key is "MONTH" or "MON" or "DAY" or "DY" or "AM" or "PM")
         {
-            return ReadNameField(key, text, at, fields);
+            return ReadNameField(key, text, position, fields);
         }
 
-        var signLength = key == "TZH" && text[at] is '+' or '-' ? 1 : 0;
+        var signLength = key == "TZH" && text[position] is '+' or '-' ? 1 : 0;
         var width = key switch
         {
             "YYYY" => 4,
@@ -179,28 +183,30 @@ internal static partial class PgTimePattern
                 SqlError.FeatureNotSupported, $"the pattern \"{key}\" can be written by to_char, but not read"),
         };
         var maxDigits = isFixedWidth ? width : MaxFieldDigits;
-        var digits = string.Concat(text.Skip(at + signLength).Take(maxDigits).TakeWhile(char.IsAsciiDigit));
+        var digits = string.Concat(text.Skip(position + signLength).Take(maxDigits).TakeWhile(char.IsAsciiDigit));
         if (digits.Length == 0)
         {
-            throw CreateInvalidValueError(key, text, at);
+            throw CreateInvalidValueError(key, text, position);
         }
 
         // MS and US are decimal fractions of a second, and are both stored as microseconds.
         var paddedDigits = key is "MS" or "US" ? digits.PadRight(6, '0') : digits;
         var number = int.Parse(paddedDigits, CultureInfo.InvariantCulture);
         var storedKey = key switch { "YY" => "YYYY", "HH" => "HH12", "MS" => "US", _ => key };
+
+        // Two-digit years are mapped to 1970 through 2069.
         var century = (key, number) switch { ("YY", < 70) => 2000, ("YY", < 100) => 1900, _ => 0 };
         fields[storedKey] = century + number;
         if (key == "TZH")
         {
-            fields["sign"] = text[at] == '-' ? -1 : 1;
+            fields["sign"] = text[position] == '-' ? -1 : 1;
         }
 
         return signLength + digits.Length;
     }
 
     /// <returns>How many characters were read.</returns>
-    private static int ReadNameField(string key, string text, int at, Dictionary<string, int> fields)
+    private static int ReadNameField(string key, string text, int position, Dictionary<string, int> fields)
     {
         var (field, names) = key switch
         {
@@ -214,10 +220,10 @@ internal static partial class PgTimePattern
         }
 
         var index = Array.FindIndex(
-            names, name => text.AsSpan(at).StartsWith(name, StringComparison.OrdinalIgnoreCase));
+            names, name => text.AsSpan(position).StartsWith(name, StringComparison.OrdinalIgnoreCase));
         if (index < 0)
         {
-            throw CreateInvalidValueError(key, text, at);
+            throw CreateInvalidValueError(key, text, position);
         }
 
         // Months count from 1, and PM adds 12 hours. The day of the week is not used.
@@ -225,8 +231,8 @@ internal static partial class PgTimePattern
         return names[index].Length;
     }
 
-    private static SqlException CreateInvalidValueError(string key, string text, int at) =>
-        SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid value \"{text[at..]}\" for \"{key}\"");
+    private static SqlException CreateInvalidValueError(string key, string text, int position) =>
+        SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid value \"{text[position..]}\" for \"{key}\"");
 
     private static string? Format(string pattern, Func<Part, string> formatField)
     {
@@ -240,7 +246,7 @@ internal static partial class PgTimePattern
         return PgTextFunctions.Join("", texts);
     }
 
-    /// <summary>The fields that both timestamps and intervals have.</summary>
+    /// <summary>Formats a field that both timestamps and intervals have.</summary>
     private static string FormatCommonField(Part part, int year, int month, int day, long time) => part.Key switch
     {
         "YYYY" or "YYY" or "YY" or "Y" => part.FormatYear(year),
@@ -271,6 +277,10 @@ internal static partial class PgTimePattern
     private static string FormatFraction(long time, int digits) =>
         Math.Abs(time % PgTimes.Second).ToString("D6", CultureInfo.InvariantCulture)[..digits];
 
+    /// <summary>
+    /// Matches one token of a pattern: a keyword with an optional prefix (FM) and ordinal suffix (TH), an escaped
+    /// quote, quoted text, or any other character.
+    /// </summary>
     [GeneratedRegex(
         @"(?<fm>(?:FM|fm|TM)+)?(?<key>Month|Mon|Day|Dy"
             + @"|MONTH|MON|MM|MI|MS|DAY|DY|D{1,3}|HH24|HH12|HH|S{4,5}|SS|US|FF[1-6]|Y{1,4}|IW|ID|IY{0,3}|WW?|[QJ]"
@@ -281,7 +291,9 @@ internal static partial class PgTimePattern
         RegexOptions.Singleline)]
     private static partial Regex Parts();
 
-    /// <param name="Key">In upper case; empty for literal text.</param>
+    /// <summary>One token of a pattern.</summary>
+    /// <param name="Key">The keyword in upper case; empty for literal text.</param>
+    /// <param name="Text">The keyword as written in the pattern, or the literal text.</param>
     /// <param name="IsFilled">Whether numbers are padded with zeros, and names with spaces.</param>
     /// <param name="Suffix">TH or th for an ordinal number.</param>
     private sealed record Part(string Key, string Text, bool IsFilled, string Suffix)

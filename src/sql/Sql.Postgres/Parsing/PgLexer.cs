@@ -18,7 +18,7 @@ internal sealed class PgLexer(string text)
     /// <exception cref="SqlException">A string or comment is not terminated, or a character is not valid.</exception>
     public static List<Token> Read(string text)
     {
-        // A literal is copied into a builder, and from there into its token.
+        // Reserve twice the size of the text, because a literal is copied into a builder and then into its token.
         StatementBudget.Step(2 * Sizes.Of(text));
         var tokens = new List<Token>();
         foreach (var token in Scan(text))
@@ -30,7 +30,9 @@ internal sealed class PgLexer(string text)
         return tokens;
     }
 
-    /// <summary>As <see cref="Read"/>, but keeps no tokens and reserves nothing.</summary>
+    /// <summary>
+    /// Like <see cref="Read"/>, but yields tokens lazily and does not charge the statement's memory budget.
+    /// </summary>
     public static IEnumerable<Token> Scan(string text)
     {
         var lexer = new PgLexer(text);
@@ -237,7 +239,8 @@ internal sealed class PgLexer(string text)
 
     private string ReadEscapeSequence()
     {
-        // Octal and hexadecimal escapes stand for bytes, of which several may make one character.
+        // Octal and hexadecimal escapes denote UTF-8 bytes. Consecutive ones are decoded together, because a character
+        // may span several bytes.
         var bytes = new List<byte>();
         while (TryReadByteEscape(out var value))
         {
@@ -254,9 +257,9 @@ internal sealed class PgLexer(string text)
             return Encoding.UTF8.GetString([.. bytes]);
         }
 
-        var sign = Peek(1);
+        var escaped = Peek(1);
         _position += 2;
-        return sign switch
+        return escaped switch
         {
             'b' => "\b",
             'f' => "\f",
@@ -265,26 +268,26 @@ internal sealed class PgLexer(string text)
             't' => "\t",
             'u' => ReadUnicodeEscape(digits: 4),
             'U' => ReadUnicodeEscape(digits: 8),
-            _ => sign.ToString(),
+            _ => escaped.ToString(),
         };
     }
 
     private string ReadUnicodeEscape(int digits)
     {
-        var point = ReadHexDigits(digits);
-        var isHighSurrogate = point is >= 0xD800 and < 0xDC00;
+        var codePoint = ReadHexDigits(digits);
+        var isHighSurrogate = codePoint is >= 0xD800 and < 0xDC00;
         if (isHighSurrogate && IsAt("\\u"))
         {
             _position += 2;
-            point = Rune.TryCreate((char)point, (char)ReadHexDigits(4), out var pair) ? pair.Value : 0;
+            codePoint = Rune.TryCreate((char)codePoint, (char)ReadHexDigits(4), out var pair) ? pair.Value : 0;
         }
 
-        if (point <= 0 || !Rune.IsValid(point))
+        if (codePoint <= 0 || !Rune.IsValid(codePoint))
         {
             throw CreateSyntaxError("invalid Unicode escape value");
         }
 
-        return char.ConvertFromUtf32(point);
+        return char.ConvertFromUtf32(codePoint);
     }
 
     private int ReadHexDigits(int digits)
@@ -395,8 +398,8 @@ internal sealed class PgLexer(string text)
             _position++;
         }
 
-        // An operator of the SQL standard's signs does not end with + or -, so that a<-1 compares with a negative
-        // number.
+        // A multi-character operator may end in + or - only if it contains a character that standard SQL operators do
+        // not use. This makes a<-1 parse as a < -1.
         while (_position - start > 1
             && text[_position - 1] is '+' or '-'
             && !text.AsSpan(start, _position - start).ContainsAny("~!@#%^&|`?"))

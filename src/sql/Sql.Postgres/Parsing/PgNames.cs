@@ -5,7 +5,7 @@ namespace Milena.Sql.Postgres.Parsing;
 /// <summary>Names in PostgreSQL's dialect, where a name without quotes means its lower-case form.</summary>
 internal static class PgNames
 {
-    /// <summary>Keywords that name neither a column nor a function.</summary>
+    /// <summary>Keywords that cannot be used as a column name or a function name.</summary>
     public static readonly IReadOnlySet<string> Reserved = SplitWords(
         "ALL ANALYSE ANALYZE AND ANY ARRAY AS ASC ASYMMETRIC BOTH CASE CAST CHECK COLLATE COLUMN CONSTRAINT CREATE CURRENT_CATALOG CURRENT_DATE "
             + "CURRENT_ROLE CURRENT_TIME CURRENT_TIMESTAMP CURRENT_USER DEFAULT DEFERRABLE DESC DISTINCT DO ELSE END EXCEPT FALSE FETCH FOR FOREIGN "
@@ -13,21 +13,24 @@ internal static class PgNames
             + "PLACING PRIMARY REFERENCES RETURNING SELECT SESSION_USER SOME SYMMETRIC TABLE THEN TO TRAILING TRUE UNION UNIQUE USER USING VARIADIC "
             + "WHEN WHERE WINDOW WITH");
 
-    /// <summary>Keywords that may name a function, and no column.</summary>
+    /// <summary>Keywords that can be used as a function name, but not as a column name.</summary>
     private static readonly HashSet<string> FunctionNameKeywords = SplitWords(
         "AUTHORIZATION BINARY COLLATION CONCURRENTLY CROSS CURRENT_SCHEMA FREEZE FULL ILIKE INNER IS ISNULL JOIN LEFT LIKE NATURAL NOTNULL OUTER "
             + "OVERLAPS RIGHT SIMILAR TABLESAMPLE VERBOSE");
 
-    /// <summary>Keywords that may name a column, and that PostgreSQL quotes all the same.</summary>
+    /// <summary>Keywords that can be used as a column name, but that PostgreSQL still quotes in its output.</summary>
     private static readonly HashSet<string> ColumnNameKeywords = SplitWords(
         "BETWEEN BIGINT BIT BOOLEAN CHAR CHARACTER COALESCE DEC DECIMAL EXISTS EXTRACT FLOAT GREATEST GROUPING INOUT INT INTEGER INTERVAL LEAST "
             + "NATIONAL NCHAR NONE NORMALIZE NULLIF NUMERIC OUT OVERLAY POSITION PRECISION REAL ROW SETOF SMALLINT SUBSTRING TIME TIMESTAMP TREAT "
             + "TRIM VALUES VARCHAR");
 
-    /// <summary>The name under which a stream, table or column of ksqlDB is known in this dialect.</summary>
+    /// <summary>
+    /// Converts the name of a ksqlDB stream, table or column to its name in this dialect. An all-uppercase name becomes
+    /// lowercase; any other name is unchanged.
+    /// </summary>
     public static string ToDisplayName(string name) => name.Any(char.IsLower) ? name : name.ToLowerInvariant();
 
-    /// <summary>The name as a statement has to write it.</summary>
+    /// <summary>Quotes a name unless it is a plain lowercase identifier and not a keyword.</summary>
     public static string QuoteIfNeeded(string name)
     {
         var word = name.ToUpperInvariant();
@@ -55,7 +58,10 @@ internal static class PgNames
         _ => "?column?",
     };
 
-    /// <summary>The name that an expression keeps even inside a cast; null if it has none.</summary>
+    /// <summary>
+    /// Finds the column name that an expression supplies itself, which takes priority over the type name of an
+    /// enclosing cast. Returns null if there is none.
+    /// </summary>
     private static string? FindInherentName(Expression? value) => value switch
     {
         ColumnReference column => column.Name,

@@ -3,7 +3,7 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Postgres.Parsing;
 
 /// <summary>
-/// Calls of functions, with the keywords that the SQL standard puts between some arguments, and with windows.
+/// Parses function calls, including OVER clauses and the standard's keyword syntax, as in <c>EXTRACT(year FROM t)</c>.
 /// </summary>
 internal partial class PgParser
 {
@@ -167,8 +167,8 @@ internal partial class PgParser
     }
 
     /// <summary>
-    /// Reads the WINDOW clause of the SELECT that has just begun, because the calls that name its windows come before
-    /// it.
+    /// Looks ahead to parse the WINDOW clause of the current SELECT, then restores the position. Named windows must be
+    /// known early, because the select list refers to them before the clause defines them.
     /// </summary>
     /// <returns>
     /// The indexes of the clause's first token and of the token after it; -1 if there is no such clause.

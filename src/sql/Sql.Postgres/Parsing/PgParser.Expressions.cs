@@ -3,7 +3,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Postgres.Parsing;
 
-/// <summary>Operators and values.</summary>
+/// <summary>Parses expressions by precedence climbing.</summary>
 internal partial class PgParser
 {
     /// <summary>
@@ -17,7 +17,7 @@ internal partial class PgParser
     private int _operatorCount;
     private bool _isInExpression;
 
-    /// <summary>How tightly operators bind, the weakest first.</summary>
+    /// <summary>Operator precedence levels, from lowest to highest.</summary>
     private enum Binding
     {
         None,
@@ -112,8 +112,8 @@ internal partial class PgParser
                 Expect("AT", "TIME", "ZONE");
                 return new Call("TIMEZONE", [ParseTighterThan(binding), left]);
             default:
-                var sign = ParseOperator();
-                return TryParseAnyOrAll(sign, left) ?? new Binary(sign, left, ParseTighterThan(binding));
+                var symbol = ParseOperator();
+                return TryParseAnyOrAll(symbol, left) ?? new Binary(symbol, left, ParseTighterThan(binding));
         }
     }
 
@@ -130,13 +130,13 @@ internal partial class PgParser
             throw Wrong();
         }
 
-        var sign = Take().Text;
+        var symbol = Take().Text;
         Expect(")");
-        return sign;
+        return symbol;
     }
 
     /// <returns>Null unless ANY or ALL follows.</returns>
-    private Expression? TryParseAnyOrAll(string sign, Expression left)
+    private Expression? TryParseAnyOrAll(string comparison, Expression left)
     {
         var isAll = TryTake("ALL", "(");
         if (!isAll && !TryTake("ANY", "(") && !TryTake("SOME", "("))
@@ -145,19 +145,19 @@ internal partial class PgParser
         }
 
         // "= ANY" means IN, and "<> ALL" means NOT IN.
-        var membershipSign = isAll ? "<>" : "=";
+        var membershipOperator = isAll ? "<>" : "=";
         Expression result;
         if (!IsQuery)
         {
-            result = new Quantified(sign, left, ParseExpression(), isAll);
+            result = new Quantified(comparison, left, ParseExpression(), isAll);
         }
-        else if (sign == membershipSign)
+        else if (comparison == membershipOperator)
         {
             result = NegateIf(isAll, ParseInSubquery(left));
         }
         else
         {
-            result = new Quantified(sign, left, ParseSubqueryAsArray(left), isAll);
+            result = new Quantified(comparison, left, ParseSubqueryAsArray(left), isAll);
         }
 
         Expect(")");
@@ -175,7 +175,8 @@ internal partial class PgParser
     }
 
     /// <summary>
-    /// Reads a query as an array of what can be compared with <paramref name="left"/>: values, or rows.
+    /// Parses a subquery as an array whose items can be compared with <paramref name="left"/>. If
+    /// <paramref name="left"/> is a row, the items are rows; otherwise they are single values.
     /// </summary>
     private SubQuery ParseSubqueryAsArray(Expression left)
     {
@@ -269,9 +270,9 @@ internal partial class PgParser
         }
 
         var isSimilar = TryTake("SIMILAR", "TO");
-        var matchSign = isSimilar ? "~" : ParseLikeOperator();
-        var sign = isNot ? "!" + matchSign : matchSign;
-        if (!isSimilar && TryParseAnyOrAll(sign, left) is { } quantified)
+        var matchOperator = isSimilar ? "~" : ParseLikeOperator();
+        var symbol = isNot ? "!" + matchOperator : matchOperator;
+        if (!isSimilar && TryParseAnyOrAll(symbol, left) is { } quantified)
         {
             return quantified;
         }
@@ -287,7 +288,7 @@ internal partial class PgParser
             pattern = new Call("LIKE_ESCAPE", parts);
         }
 
-        return new Binary(sign, left, pattern);
+        return new Binary(symbol, left, pattern);
     }
 
     private string ParseLikeOperator()
@@ -312,7 +313,8 @@ internal partial class PgParser
             return new Unary("NOT", ParseTighterThan(Binding.Not));
         }
 
-        // The sign is part of a number, because the smallest integers have no positive counterpart.
+        // Parse the minus sign as part of the literal, because the absolute value of an integer type's minimum does not
+        // fit that type.
         if (Current.Is("-") && Peek().Kind is TokenKind.Integer or TokenKind.Decimal && !Peek(2).Is("::"))
         {
             return CreateNumberLiteral(Take().Text + Take().Text);
@@ -383,7 +385,7 @@ internal partial class PgParser
             }
             else if (TryTake("COLLATE"))
             {
-                // Texts are always ordered by their code points.
+                // Text is always ordered by code point, so only collations with that order are accepted.
                 var name = ReadSeparated(ParseLabel, ".")[^1];
                 if (name is not ("default" or "C" or "POSIX" or "ucs_basic" or "C.utf8"))
                 {
@@ -439,7 +441,7 @@ internal partial class PgParser
         return items is [var single] ? single : new RowOf(items);
     }
 
-    /// <returns>Null unless a value begins that a keyword introduces.</returns>
+    /// <returns>Null if the next token is not a keyword that starts an expression, such as CASE or CAST.</returns>
     private Expression? TryParseKeywordExpression()
     {
         var word = Current.Kind == TokenKind.Word ? Current.Text : "";
@@ -552,7 +554,10 @@ internal partial class PgParser
         return new Cast(new Literal(literal), type) { Modifier = modifier };
     }
 
-    /// <summary>How many tokens a type would have if it began here, as in <c>timestamp(3) with time zone</c>.</summary>
+    /// <summary>
+    /// Counts the tokens of the type name at the current position, assuming that there is one, such as <c>timestamp(3)
+    /// with time zone</c>.
+    /// </summary>
     private int CountTypeNameTokens()
     {
         var count = Peek().Is("PRECISION") || Peek().Is("VARYING") ? 2 : 1;

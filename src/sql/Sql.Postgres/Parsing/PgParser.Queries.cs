@@ -2,10 +2,13 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Postgres.Parsing;
 
-/// <summary>Queries and their clauses.</summary>
+/// <summary>Parses queries and their clauses.</summary>
 internal partial class PgParser
 {
-    /// <summary>Each source passes its rows to the next, so longer chains would overflow the stack.</summary>
+    /// <summary>
+    /// The maximum number of tables and subqueries in a statement. Rows pass through one nested call per source, so
+    /// more sources would overflow the stack.
+    /// </summary>
     private const int MaxSources = 1000;
 
     private const int MaxGroupingSets = 4096;
@@ -18,7 +21,8 @@ internal partial class PgParser
     private int _sourceCount;
 
     /// <summary>
-    /// Whether a query comes next, and not an expression or a join that begins with a query in parentheses.
+    /// Whether the next tokens form a query. False for an expression or join that merely starts with a parenthesized
+    /// query, such as <c>(SELECT 1) + 2</c>.
     /// </summary>
     protected bool IsQuery
     {
@@ -44,7 +48,7 @@ internal partial class PgParser
         }
     }
 
-    /// <summary>Reads a query that is a statement, or the query of a statement such as COPY.</summary>
+    /// <summary>Parses a top-level query: a whole statement, or the query inside a statement such as COPY.</summary>
     protected Select ParseSelectStatement()
     {
         var start = Current.Start;
@@ -80,14 +84,17 @@ internal partial class PgParser
     private static bool HasLimits(QueryExpression query) =>
         query is not { Limit: null, Offset: null, LimitValue: null, OffsetValue: null };
 
+    /// <summary>Builds <c>SELECT * FROM source</c>, with no other clauses.</summary>
     private static Query CreateSelectAll(SourceReference source) =>
         new([new SelectItem(null, null, IsAll: true, null)], source, [], null, null, [], [], null, null, null);
 
+    /// <summary>Wraps a single SELECT in a query expression without WITH, ORDER BY, LIMIT or OFFSET.</summary>
     private static QueryExpression ToQueryExpression(Query select) =>
         new([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
 
     /// <summary>
-    /// The index of the parenthesis that closes the one at an index; that of the end if there is none.
+    /// Returns the token index of the matching closing parenthesis, or the index of the end token if there is no match.
+    /// The first call computes all pairs.
     /// </summary>
     private int FindClosingParenthesis(int opening)
     {
@@ -286,7 +293,7 @@ internal partial class PgParser
         var (windowsStart, windowsEnd) = ParseWindowClauseAhead();
         var isDistinct = !TryTake("ALL") && TryTake("DISTINCT");
         var distinctOn = isDistinct && TryTake("ON") ? ParseInParentheses(() => ReadSeparated(ParseExpression)) : [];
-        // EXISTS (SELECT FROM …) needs no column.
+        // The select list may be empty only in EXISTS (SELECT FROM …), where a constant column is substituted.
         var hasNoItems = Current.Is("FROM") && Peek(-1).Is("SELECT");
         var isEmptyExists = hasNoItems && At > 2 && Peek(-3).Is("EXISTS");
         var items = isEmptyExists
@@ -319,6 +326,7 @@ internal partial class PgParser
 
     protected SelectItem ParseSelectItem()
     {
+        // Look past any qualifiers to recognize *, table.* and schema.table.*.
         var ahead = 0;
         while (Peek(ahead).Kind is TokenKind.Word or TokenKind.QuotedName && Peek(ahead + 1).Is("."))
         {
@@ -379,6 +387,9 @@ internal partial class PgParser
         return new Ordering(value, isDescending, nullsFirst);
     }
 
+    /// <returns>
+    /// The grouping expressions, and each grouping set as indexes into them. The sets are null for a plain GROUP BY.
+    /// </returns>
     private (List<Expression> GroupBy, IReadOnlyList<IReadOnlyList<int>>? Sets) ParseGroupBy()
     {
         TryTake("ALL");
@@ -400,7 +411,7 @@ internal partial class PgParser
     private List<List<Expression>> CrossGroupingSets(List<List<Expression>> left, List<List<Expression>> right) =>
         CollectGroupingSets(left.SelectMany(leftSet => right.Select(rightSet => leftSet.Concat(rightSet).ToList())));
 
-    /// <summary>The sets of expressions that one item of GROUP BY stands for.</summary>
+    /// <summary>Parses one item of GROUP BY and expands it into grouping sets.</summary>
     private List<List<Expression>> ParseGroupingElement()
     {
         if (TryTake("GROUPING", "SETS"))
@@ -478,6 +489,7 @@ internal partial class PgParser
         return first with { Joins = joins };
     }
 
+    /// <summary>Creates a join whose condition is initially TRUE.</summary>
     private static JoinClause CreateJoin(string kind, SourceReference source) =>
         new(kind, source, null, null, null, new Literal(true));
 
@@ -615,9 +627,7 @@ internal partial class PgParser
         return new SourceReference("", null) { Query = query };
     }
 
-    /// <summary>
-    /// Reads a name with its schema. A database before the schema is ignored, because there is only one.
-    /// </summary>
+    /// <summary>Parses <c>[[database.]schema.]name</c>. The database is ignored, because there is only one.</summary>
     private SourceReference ParseNamedSource()
     {
         var source = new SourceReference(ParseName(), null);

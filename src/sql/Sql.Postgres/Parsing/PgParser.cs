@@ -3,7 +3,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Postgres.Parsing;
 
-/// <summary>Reads PostgreSQL's dialect into the same syntax trees as ksqlDB's. This part has names and types.</summary>
+/// <summary>
+/// Parses the PostgreSQL dialect into the same syntax trees that the ksqlDB parser produces. This file contains the
+/// entry points and the parsing of names and types.
+/// </summary>
 internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(text))
 {
     // PostgreSQL's limits for type modifiers.
@@ -12,7 +15,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     private const int RealMantissaBits = 24;
     private const int DoubleMantissaBits = 53;
 
-    /// <summary>The texts of the statements, without their semicolons and without empty ones.</summary>
+    /// <summary>Splits a script into statements. Semicolons and empty statements are dropped.</summary>
     /// <exception cref="SqlException">A string or comment is not terminated.</exception>
     public static List<string> Split(string text)
     {
@@ -56,7 +59,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return select;
     }
 
-    /// <returns>With a length or a number of digits, if the type has one.</returns>
+    /// <returns>The type and its modifier (a length or a number of fractional digits), if any.</returns>
     /// <exception cref="SqlException">The text is not one type.</exception>
     public static (SqlType Type, int? Modifier) ParseType(string text)
     {
@@ -69,13 +72,17 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     protected bool IsName =>
         Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && PgNames.IsColumnName(Current.Text));
 
-    /// <summary>PostgreSQL's syntax errors name only the token, so <paramref name="problem"/> is left out.</summary>
+    /// <summary>
+    /// Creates a syntax error. As in PostgreSQL, the message names only the offending token; <paramref name="problem"/>
+    /// is reported only if it describes an exceeded limit.
+    /// </summary>
     protected override SqlException Wrong(string problem)
     {
         var isLimitExceeded = problem.StartsWith("more than", StringComparison.Ordinal);
         return isLimitExceeded ? CreateError(SqlError.StatementTooComplex, problem) : Wrong();
     }
 
+    /// <summary>Creates a syntax error at the current token.</summary>
     protected SqlException Wrong()
     {
         if (Current.Kind == TokenKind.End)
@@ -115,7 +122,9 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         return ParseLabel();
     }
 
-    /// <summary>Reads a name in a place where keywords are names too, such as after AS or a dot.</summary>
+    /// <summary>
+    /// Parses a name at a position where keywords are also allowed as names, such as after AS or a dot.
+    /// </summary>
     protected string ParseLabel() => Current.Kind switch
     {
         TokenKind.QuotedName => Take().Text,
@@ -149,7 +158,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     {
         var (type, modifier) = ParseScalarType();
         var isArray = TryTake("ARRAY");
-        // As in PostgreSQL, the number and sizes of dimensions mean nothing.
+        // As in PostgreSQL, the declared number and sizes of dimensions are ignored.
         while (TryTake("["))
         {
             isArray = true;

@@ -4,15 +4,15 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Postgres.Parsing;
 
 /// <summary>
-/// <c>tumble(source, time, size)</c> and <c>hop(source, time, slide, size)</c> in FROM, as the subqueries that they
-/// stand for.
+/// Rewrites <c>tumble(source, time, size)</c> and <c>hop(source, time, slide, size)</c> in FROM into subqueries that
+/// add the columns <c>window_start</c> and <c>window_end</c>.
 /// </summary>
 internal static class WindowTables
 {
     private const string StartColumn = "window_start";
 
-    /// <param name="relations">Gets the source that the call reads.</param>
-    /// <returns>Null for the call of another function.</returns>
+    /// <param name="relations">The statement's list of referenced relations. The call's source is added to it.</param>
+    /// <returns>The subquery, or null if the function is neither <c>tumble</c> nor <c>hop</c>.</returns>
     /// <exception cref="SqlException">The arguments do not fit.</exception>
     public static SourceReference? Find(Call call, List<SourceReference> relations)
     {
@@ -39,6 +39,8 @@ internal static class WindowTables
 
         var source = new SourceReference(name.Name, null) { Schema = name.Source };
         relations.Add(source);
+
+        // For tumble, both indexes refer to the same argument, because its slide equals its size.
         var slide = new Cast(call.Arguments[2], PgTypes.Interval);
         var size = new Cast(call.Arguments[^1], PgTypes.Interval);
         var start = isHop ? CreateHopStarts(time, slide, size) : AlignToSlide(time, slide);

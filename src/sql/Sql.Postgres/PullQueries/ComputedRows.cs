@@ -8,8 +8,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Postgres.PullQueries;
 
 /// <summary>
-/// Rows that come from no topic: those of VALUES, of functions that return sets, and the one row of a SELECT without
-/// FROM.
+/// Produces rows that are not read from a topic: VALUES lists, results of set-returning functions, and the single row
+/// of a SELECT without FROM.
 /// </summary>
 internal static class ComputedRows
 {
@@ -32,11 +32,11 @@ internal static class ComputedRows
     }
 
     /// <summary>
-    /// Evaluates the functions that return sets in a select list. Each adds a column, and a row is repeated for the
-    /// longest set.
+    /// Expands the set-returning functions in a select list. Each function adds a column, and each input row is
+    /// repeated once per item of the longest set.
     /// </summary>
     /// <param name="values">
-    /// The expressions of the select list. Each such call in them is replaced by its column.
+    /// The select list's expressions. Each set-returning call is replaced in place by a reference to its new column.
     /// </param>
     public static Relation Expand(
         Relation rows, List<Expression> values, PgContext context, FunctionCatalog functions, Run run)
@@ -64,7 +64,10 @@ internal static class ComputedRows
                 .ToAsyncEnumerable());
     }
 
-    /// <summary>The fields of a struct become columns. A function that returns no set gives one row.</summary>
+    /// <summary>
+    /// Creates the relation for a function in FROM. The fields of a struct result become columns. A scalar function
+    /// produces one row.
+    /// </summary>
     private static Relation CreateFromFunction(SourceReference reference, Call call, PgCompiler compiler, Run run)
     {
         var sets = CompileSets(call, compiler);
@@ -136,9 +139,7 @@ internal static class ComputedRows
         return (object?[]?)item ?? new object?[fields.Fields.Count];
     }
 
-    /// <summary>
-    /// The first items of all sets, then the second ones, and so on. A set that has ended gives nulls.
-    /// </summary>
+    /// <summary>Enumerates the sets in lockstep until all are exhausted. Shorter sets are padded with nulls.</summary>
     private static IEnumerable<object?[]> ZipSets(List<Compiled> sets, object?[] row, Run run)
     {
         var readers = sets.ConvertAll(set => ((IEnumerable<object?>?)set.Evaluate(row) ?? []).GetEnumerator());

@@ -9,7 +9,7 @@ namespace Milena.Sql.Postgres.PullQueries;
 /// <param name="isSingle">Whether each addition is rounded to a <c>real</c>.</param>
 internal sealed class FloatSum(bool isSingle, bool isAverage) : Accumulator
 {
-    // Adding to a negative zero changes no number, not even another zero.
+    // Negative zero is the identity of floating-point addition. Starting at +0 would turn a sum of -0 into +0.
     private double _sum = double.NegativeZero;
     private long _count;
 

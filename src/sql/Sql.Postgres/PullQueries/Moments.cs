@@ -3,13 +3,16 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Postgres.PullQueries;
 
 /// <summary>
-/// The sums from which variances and regressions of doubles follow. The arguments are y, and for pairs also x.
+/// Accumulates the sums needed for variances and regressions of doubles. Two-argument functions pass (y, x); a single
+/// argument is used as both y and x.
 /// </summary>
 /// <remarks>
-/// Deviations from the running mean are added up (Youngs and Cramer), because sums of squares lose the digits that
-/// matter.
+/// Uses the Youngs-Cramer algorithm, which sums squared deviations from the running mean. Plain sums of squares would
+/// lose significant digits.
 /// </remarks>
-/// <param name="finish">Is called only if there is a row without nulls.</param>
+/// <param name="finish">
+/// Computes the result from the sums. It is called only if at least one row had non-null arguments.
+/// </param>
 internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
 {
     public double Count { get; private set; }
@@ -73,7 +76,10 @@ internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
     public override object? Result() => Count == 0 ? null : finish(this);
 }
 
-/// <summary>The variance or standard deviation of exact numbers, with as many digits as a quotient has.</summary>
+/// <summary>
+/// Computes the variance or standard deviation of integers or numerics. The result has the scale of a numeric division.
+/// </summary>
+/// <param name="isRoot">True for the standard deviation, false for the variance.</param>
 internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
 {
     private long _count;
@@ -116,7 +122,7 @@ internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
             return variance;
         }
 
-        // Compute one extra digit, and round by it.
+        // Compute the square root with one extra digit, then round half up.
         var (unscaled, scale) = Decimals.Decompose(variance);
         var root = PgPowers.IntegerSqrt(unscaled * Decimals.PowerOfTen(scale + 2));
         return Decimals.Of((root + 5) / 10, scale);

@@ -4,25 +4,36 @@ namespace Milena.Sql.Postgres.PullQueries;
 
 /// <summary>Computes an aggregate function for the successive frames of one partition.</summary>
 /// <remarks>
-/// A frame has a front, with a state for each of its suffixes, and a back, with one state that takes new rows. When the
-/// frame's start leaves the front, the whole frame becomes the new front. So each row is added at most twice, and no
-/// function needs an inverse. A function that is not associative has no front. As in PostgreSQL, it starts again
-/// whenever the start moves.
+/// <para>
+/// The sliding frame is split at <see cref="_middle"/> into a front and a back. The front stores one accumulator for
+/// each of its suffixes, so dropping a leading row only means using a shorter suffix. The back is a single accumulator
+/// that receives new rows. The result is the current suffix merged with the back.
+/// </para>
+/// <para>
+/// When the frame's start moves past the front, the whole frame is rebuilt as the new front. Each row is therefore
+/// added at most twice, and no aggregate has to support removing a row.
+/// </para>
+/// <para>
+/// A non-associative aggregate cannot use a front. As in PostgreSQL, it is recomputed whenever the start moves.
+/// </para>
 /// </remarks>
-/// <param name="stateMemory">Counts the states.</param>
-/// <param name="argumentMemory">Counts the cached arguments.</param>
+/// <param name="stateMemory">The memory reservation for the accumulators.</param>
+/// <param name="argumentMemory">The memory reservation for the cached arguments.</param>
 internal sealed class MovingAggregate(
     Aggregation function, List<object?[]> rows, Run.Holding stateMemory, Run.Holding argumentMemory, Run run)
 {
+    /// <summary>Marks, in the argument cache, a row that the FILTER clause excludes.</summary>
     private static readonly object?[] FilteredOut = new object?[1];
 
     private readonly object?[] _buffer = new object?[function.Arguments.Length];
 
-    /// <summary>Item i has the state of the last i + 1 rows before <see cref="_middle"/>.</summary>
+    /// <summary>Item i aggregates the last i + 1 rows before <see cref="_middle"/>.</summary>
     private readonly List<Accumulator> _front = [];
     private Accumulator _back = function.Begin();
 
-    /// <summary>The arguments by row; null until a function has to start again.</summary>
+    /// <summary>
+    /// Caches each row's evaluated arguments. Null until a non-associative aggregate is first recomputed.
+    /// </summary>
     private object?[]?[]? _arguments;
     private int _start = -1;
     private int _middle = -1;

@@ -13,7 +13,9 @@ namespace Milena.Sql.Postgres.PullQueries;
 /// </summary>
 internal sealed class PgAggregates
 {
-    /// <summary>Each gives null for arguments that it does not accept.</summary>
+    /// <summary>
+    /// The factory for each function name. A factory returns null if the function does not accept the arguments.
+    /// </summary>
     private static readonly Dictionary<string, Func<PgAggregates, Aggregation?>> Factories = new()
     {
         ["COUNT"] = call => call.CreateCount(),
@@ -250,7 +252,9 @@ internal sealed class PgAggregates
         return CreateCollectingAggregate(SqlType.String, CastArguments(SqlType.String), JoinTexts);
     }
 
-    /// <summary>Each text but the first is preceded by the delimiter of its own row.</summary>
+    /// <summary>
+    /// Joins rows of (text, delimiter). Every text except the first is preceded by its own row's delimiter.
+    /// </summary>
     private static string? JoinTexts(IReadOnlyCollection<object?[]> rows)
     {
         StringBuilder? text = null;
@@ -357,7 +361,10 @@ internal sealed class PgAggregates
         return new Aggregation(SqlType.Double, CastArguments(SqlType.Double), () => new Moments(finish));
     }
 
-    /// <summary>A function with WITHIN GROUP. It gets the sorted values that are not null, if there is one.</summary>
+    /// <summary>
+    /// Creates a WITHIN GROUP aggregate. <paramref name="finish"/> receives the sorted non-null values; if there are
+    /// none, the result is null.
+    /// </summary>
     private Aggregation CreateOrderedSetAggregate(SqlType result, Compiled value, Func<List<object>, object?> finish)
     {
         RowSorter.CheckIsSortable(value.Type ?? SqlType.String, new PgDialect(_context));

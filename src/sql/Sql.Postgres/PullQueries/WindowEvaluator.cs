@@ -7,14 +7,14 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Postgres.PullQueries;
 
 /// <summary>
-/// Computes the functions with OVER. All rows are held in memory, and sorted once for each different PARTITION BY and
-/// ORDER BY.
+/// Evaluates window functions. All rows are loaded into memory and sorted once for each distinct combination of
+/// PARTITION BY and ORDER BY.
 /// </summary>
 internal static class WindowEvaluator
 {
     /// <summary>Adds a column for each window function.</summary>
     /// <param name="values">
-    /// The expressions of the select list. Each such call in them is replaced by its column.
+    /// The select list's expressions. Each window function call is replaced in place by a reference to its new column.
     /// </param>
     /// <exception cref="SqlException">A call is invalid.</exception>
     public static Relation AddWindowColumns(
@@ -30,7 +30,7 @@ internal static class WindowEvaluator
         Results.RejectGroupCalls(
             calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
         var compiler = functions.CreateCompiler(rows.Scope);
-        var width = rows.Scope.Columns.Count;
+        var inputColumnCount = rows.Scope.Columns.Count;
         var windowFunctions = calls.ConvertAll(
             call => WindowFunctions.Compile(call, rows.Scope, context, functions, run));
 
@@ -43,7 +43,7 @@ internal static class WindowEvaluator
                 calls[callIndexes.First()].Over!,
                 compiler,
                 functions.Dialect,
-                [.. callIndexes.Select(index => (width + index, windowFunctions[index]))]))
+                [.. callIndexes.Select(index => (inputColumnCount + index, windowFunctions[index]))]))
             .ToList();
         var resultColumns = windowFunctions.Select(
             (function, index) => new ScopeColumn(null, $"$W{index}", function.Type));
@@ -67,7 +67,9 @@ internal static class WindowEvaluator
         }
     }
 
-    /// <summary>The functions that share their partitions and their order.</summary>
+    /// <summary>
+    /// Evaluates the window functions that have the same PARTITION BY and ORDER BY, using a single sort.
+    /// </summary>
     private sealed class Order
     {
         private readonly Compiled[] _keys;
@@ -96,8 +98,8 @@ internal static class WindowEvaluator
             Array.ForEach(_keys, key => RowSorter.CheckIsSortable(key.Type ?? SqlType.String, dialect));
         }
 
-        /// <summary>Writes the results into the rows.</summary>
-        /// <returns>The rows in this order.</returns>
+        /// <summary>Sorts the rows and writes each function's result into its column.</summary>
+        /// <returns>The sorted rows.</returns>
         public List<object?[]> SortAndEvaluate(List<object?[]> rows, Run.Holding resultMemory, Run run)
         {
             using var keyMemory = run.Hold();
@@ -112,6 +114,7 @@ internal static class WindowEvaluator
             var start = 0;
             while (start < order.Length)
             {
+                // Find the end of the partition, and note where each peer group begins.
                 List<int> groupStarts = [0];
                 var end = start + 1;
                 while (end < order.Length && _partitionOrder.Compare(keys[order[start]], keys[order[end]]) == 0)
@@ -156,9 +159,9 @@ internal static class WindowEvaluator
 }
 
 /// <summary>
-/// The sorted rows of one PARTITION BY value. Rows that ORDER BY does not tell apart are peers, and form a group.
+/// The sorted rows of one window partition. Rows with equal ORDER BY values are called peers and form a peer group.
 /// </summary>
-/// <param name="groupStarts">The index of each group's first row, and at the end the number of rows.</param>
+/// <param name="groupStarts">The index of each peer group's first row, followed by the row count.</param>
 internal sealed class WindowPartition(List<object?[]> rows, int[] groupStarts)
 {
     public List<object?[]> Rows => rows;
@@ -171,6 +174,8 @@ internal sealed class WindowPartition(List<object?[]> rows, int[] groupStarts)
         return found >= 0 ? found : ~found - 1;
     }
 
-    /// <summary>The index of a group's first row. Groups that do not exist begin at the nearest end.</summary>
+    /// <summary>
+    /// Returns the index of a peer group's first row. A group number out of range yields 0 or the row count.
+    /// </summary>
     public int GetGroupStart(Int128 group) => groupStarts[(int)Int128.Clamp(group, 0, groupStarts.Length - 1)];
 }

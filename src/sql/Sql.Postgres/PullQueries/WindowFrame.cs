@@ -5,7 +5,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.PullQueries;
 
-/// <summary>Finds the rows of a partition that a window function sees for a row.</summary>
+/// <summary>
+/// Computes a row's window frame: the range of the partition over which a window function is evaluated.
+/// </summary>
 internal sealed class WindowFrame
 {
     private const string InvalidOffset = "22013";
@@ -31,7 +33,7 @@ internal sealed class WindowFrame
         _end = CompileBound(over, frame.Unit, frame.End, endShift: 1, compiler);
     }
 
-    /// <returns>The index of the first row, and that after the last. They are equal for an empty frame.</returns>
+    /// <returns>The inclusive start index and the exclusive end index, which are equal for an empty frame.</returns>
     public (int Start, int End) GetBounds(WindowPartition partition, int index)
     {
         var start = _start(partition, index);
@@ -75,7 +77,10 @@ internal sealed class WindowFrame
         return (partition, index) => partition.GetGroupStart(partition.GetPeerGroup(index) + GetDistance());
     }
 
-    /// <summary>A bound of RANGE with an offset. The frame of a row whose value is null has its peers.</summary>
+    /// <summary>
+    /// Compiles a RANGE bound that has an offset. If a row's ORDER BY value is null, the bound is the edge of the row's
+    /// peer group.
+    /// </summary>
     private static Func<WindowPartition, int, int> CompileRangeBound(
         Over over, FrameBound bound, Compiled offset, int endShift, PgCompiler compiler)
     {

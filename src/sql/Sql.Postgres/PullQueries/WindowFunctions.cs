@@ -7,9 +7,10 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres.PullQueries;
 
+/// <summary>A compiled window function.</summary>
 /// <param name="Begin">
-/// Gets holdings for its states and its cached arguments. Returns a function that gives the result for each row, and is
-/// called with rising indexes.
+/// Starts evaluating a partition, given memory reservations for accumulators and for cached arguments. It returns a
+/// function from row index to result, which must be called with increasing indexes.
 /// </param>
 internal sealed record WindowFunction(
     SqlType Type, Func<WindowPartition, Run.Holding, Run.Holding, Func<int, object?>> Begin);
@@ -68,10 +69,10 @@ internal static class WindowFunctions
     private static WindowFunction CreatePerRowFunction(SqlType type, Func<WindowPartition, int, object?> valueAt) =>
         new(type, (rows, _, _) => index => valueAt(rows, index));
 
-    private static int? EvaluatePositiveArgument(Compiled number, object?[] row, string function, string state) =>
+    private static int? EvaluatePositiveArgument(Compiled number, object?[] row, string function, string sqlState) =>
         (int?)number.Evaluate(row) switch
         {
-            <= 0 => throw SqlError.Of(state, $"argument of {function} must be greater than zero"),
+            <= 0 => throw SqlError.Of(sqlState, $"argument of {function} must be greater than zero"),
             var value => value,
         };
 
@@ -129,7 +130,9 @@ internal static class WindowFunctions
             return number is null ? null : start + number.Value - 1L;
         });
 
-    /// <param name="choose">Gets the frame's start and end and the current row, and returns an index.</param>
+    /// <param name="choose">
+    /// Selects the index of the row to read, given the frame's start, the frame's end and the current row.
+    /// </param>
     private static WindowFunction CreateFrameValueFunction(
         Compiled value, WindowFrame frame, Func<int, int, object?[], long?> choose) =>
         CreatePerRowFunction(value.Type ?? SqlType.String, (rows, index) =>
@@ -144,9 +147,9 @@ internal static class WindowFunctions
         });
 
     private static WindowFunction CreateWindowAggregate(Aggregation function, WindowFrame frame, Run run) =>
-        new(function.Result, (rows, states, arguments) =>
+        new(function.Result, (rows, stateMemory, argumentMemory) =>
         {
-            var aggregate = new MovingAggregate(function, rows.Rows, states, arguments, run);
+            var aggregate = new MovingAggregate(function, rows.Rows, stateMemory, argumentMemory, run);
             return index =>
             {
                 var (start, end) = frame.GetBounds(rows, index);

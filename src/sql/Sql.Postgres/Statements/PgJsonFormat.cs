@@ -7,11 +7,13 @@ using Milena.Sql.Formats;
 
 namespace Milena.Sql.Postgres;
 
-/// <summary>The rows of a view as JSON that keeps every value of PostgreSQL's dialect.</summary>
+/// <summary>
+/// A JSON format for the rows of a view that stores every value of the PostgreSQL dialect without loss.
+/// </summary>
 /// <remarks>
-/// It is the JSON of <see cref="JsonFormat"/>, with three additions: a numeric has all its digits, a time has a
-/// fraction of its milliseconds if it needs one, and an interval is its text. Only a view writes its topic, so fields
-/// are read by position.
+/// The format extends <see cref="JsonFormat"/> in three ways: numerics keep all their digits, times may have fractional
+/// milliseconds, and intervals are stored as text. Fields are read by position, which is safe because the view is the
+/// only writer of its topic.
 /// </remarks>
 internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : RowFormat(columns)
 {

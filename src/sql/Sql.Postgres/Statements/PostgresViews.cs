@@ -18,7 +18,8 @@ internal sealed class PostgresViews : IPostgresViews
     public static PostgresViews Instance { get; } = new();
 
     /// <summary>
-    /// The name that the catalog has for a name of this dialect: the reverse of <see cref="PgNames.ToDisplayName"/>.
+    /// Converts a name in this dialect to the name stored in the catalog. This is the inverse of
+    /// <see cref="PgNames.ToDisplayName"/>.
     /// </summary>
     public static string ToStoredName(string name)
     {
@@ -70,7 +71,7 @@ internal sealed class PostgresViews : IPostgresViews
     public bool IsPlain(SqlType type) => type switch
     {
         ArrayType array => IsPlain(array.Item),
-        // Only records have maps.
+        // This dialect cannot create maps. They come from records, so they already have record types.
         MapType => true,
         StructType structType => structType.Fields.All(field => IsPlain(field.Type)),
         _ => type != SqlType.Time && type != SqlType.Timestamp && RecordTypeOf(type) == type,
@@ -78,6 +79,7 @@ internal sealed class PostgresViews : IPostgresViews
 
     public RowFormat CreateFormat(IReadOnlyList<Column> columns, bool isKey) => new PgJsonFormat(columns, isKey);
 
+    /// <summary>Maps a PostgreSQL type to the closest type that the columns of streams and tables support.</summary>
     public static SqlType RecordTypeOf(SqlType type) => type switch
     {
         _ when PgTypes.ItemOf(type) is { } item => new ArrayType(RecordTypeOf(item)),

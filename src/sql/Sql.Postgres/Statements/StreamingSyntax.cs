@@ -3,9 +3,12 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Postgres;
 
 /// <summary>
-/// The clauses of other streaming databases that a materialized view lacks, and what to write instead.
+/// Recognizes syntax from other streaming databases that materialized views do not support, and suggests an
+/// alternative.
 /// </summary>
-/// <remarks>Asked only after a statement has failed, so no word here is reserved.</remarks>
+/// <remarks>
+/// The check runs only after a statement has failed to parse, so it does not make any of these words reserved.
+/// </remarks>
 internal static partial class StreamingSyntax
 {
     /// <returns>Null if the statement has no such clause.</returns>
@@ -23,6 +26,7 @@ internal static partial class StreamingSyntax
         _ => "In place of QUALIFY, compute the window function in a subquery, and filter its result with WHERE.",
     };
 
+    /// <summary>Matches an unsupported clause. The named group identifies its kind; QUALIFY has no group.</summary>
     [GeneratedRegex(
         @"\b(?:(?<window>TABLE\s*\(\s*(?:TUMBLE|HOP)\s*\(|(?:TUMBLE|HOP)\s*\(\s*TABLE\s|WINDOW\s+(?:TUMBLING|HOPPING)\s*\()"
             + @"|(?<session>TABLE\s*\(\s*SESSION\s*\(|SESSION\s*\(\s*TABLE\s|WINDOW\s+SESSION\s*\()"

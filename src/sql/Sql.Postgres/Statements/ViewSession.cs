@@ -8,7 +8,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Postgres;
 
 /// <summary>
-/// The session of a view's query. It outlives its connection, and keeps only the time zone and the search path.
+/// The session in which a view's query runs. A view outlives the connection that created it, so only the time zone and
+/// search path are available.
 /// </summary>
 internal sealed class ViewSession(ViewQuery query) : IPgSession
 {
@@ -45,7 +46,8 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
 }
 
 /// <summary>
-/// The names that such a query can use: streams, tables and views. The columns of topics are guesses, which may change.
+/// The catalog for a view's query, which may refer only to streams, tables and views. Topics are excluded, because
+/// their inferred columns can change.
 /// </summary>
 internal sealed class ViewCatalog : IPgCatalog, ICatalogHost
 {

@@ -145,7 +145,7 @@ internal sealed class ViewStatementParser : PgParser
         return new(name, value);
     }
 
-    /// <summary>An interval as ksqlDB's dialect writes durations.</summary>
+    /// <summary>Converts interval text to the duration syntax of the ksqlDB dialect.</summary>
     private string ConvertToKsqlDuration(string text)
     {
         var interval = Interval.Parse(text);

@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Postgres.Types;
 
 /// <summary>
-/// PostgreSQL's interval. Its parts are kept apart, because months and days differ in length. It compares as if months
-/// had 30 days.
+/// PostgreSQL's interval. Months, days and microseconds are stored separately, because the lengths of months and days
+/// vary. Comparisons count a month as 30 days.
 /// </summary>
 internal sealed partial record Interval(int Months, int Days, long Micros) : IComparable
 {
@@ -39,7 +39,9 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
 
     public static Interval operator -(Interval left, Interval right) => left + -right;
 
-    /// <summary>The usual name of a unit such as <c>MINS</c>; the name in lower case if it is no unit.</summary>
+    /// <summary>
+    /// Returns the canonical name of a unit, such as <c>minute</c> for <c>MINS</c>. An unknown name is only lowercased.
+    /// </summary>
     public static string NormalizeUnit(string name)
     {
         var lower = name.ToLowerInvariant();
@@ -65,17 +67,17 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         }
 
         var sum = new Interval(0, 0, 0);
-        var at = 0;
+        var position = 0;
         do
         {
-            var part = Part().Match(rest, at);
+            var part = Part().Match(rest, position);
             isInTimePart |= part.Groups["t"].Success;
             if (!part.Success || (isInTimePart && !isIso))
             {
                 throw CreateSyntaxError(text);
             }
 
-            at += part.Length;
+            position += part.Length;
             if (part.Groups["second"].Success)
             {
                 sum += ParseClockTime(part, text);
@@ -89,13 +91,13 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
                 var unit = part.Groups["unit"].Value;
                 if (unit.Length == 0)
                 {
-                    unit = InferUnit(rest, at);
+                    unit = InferUnit(rest, position);
                 }
                 else if (isIso && unit.EndsWith('t'))
                 {
                     // In P1DT2H, the T belongs to the next part.
                     unit = unit[..^1];
-                    at--;
+                    position--;
                 }
 
                 if (isIso && !isInTimePart && unit == "m")
@@ -108,7 +110,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
                 sum += MultiplyUnit(unitSize, GetSign(part) * GetNumber(part, "number"));
             }
         }
-        while (at < rest.Length);
+        while (position < rest.Length);
         return isAgo ? -sum : sum;
     }
 
@@ -130,7 +132,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
 
     public override int GetHashCode() => Span.GetHashCode();
 
-    /// <summary>As PostgreSQL's interval style <c>postgres</c> writes it.</summary>
+    /// <summary>Formats the interval in the <c>postgres</c> interval style.</summary>
     public override string ToString()
     {
         var text = new StringBuilder();
@@ -158,7 +160,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
                 text.Append('+');
             }
 
-            // long.MinValue has no absolute value.
+            // Clamp first, because Math.Abs throws for long.MinValue.
             text.Append(PgTimeTexts.FormatTime(Math.Abs(Math.Max(Micros, -long.MaxValue))));
         }
 
@@ -210,8 +212,10 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         return CreateChecked(GetSign(part) * ((years * 12) + months), 0, 0);
     }
 
-    /// <summary>A number without a unit counts days before a time of day, and seconds at the end.</summary>
-    /// <returns>Empty anywhere else.</returns>
+    /// <summary>
+    /// Infers the unit of a bare number: days if a time of day follows, and seconds at the end of the text.
+    /// </summary>
+    /// <returns>The unit, or an empty string if the number is in any other position.</returns>
     private static string InferUnit(string text, int nextPartStart)
     {
         if (nextPartStart == text.Length)
@@ -254,6 +258,8 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         var months = scale(Months);
         var days = scale(Days);
         var micros = scale(Micros);
+
+        // A coarse check that rejects NaN and keeps the casts to long valid. CreateChecked applies the exact limits.
         var isInRange = Math.Abs(months) < 1e10 && Math.Abs(days) < 1e10 && Math.Abs(micros) < 9.2e18;
         if (!isInRange)
         {
@@ -267,6 +273,10 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         return CreateChecked((long)months, totalDays, totalMicros);
     }
 
+    /// <summary>
+    /// Matches the next part of an interval: an optional ISO "t" and sign, then a clock time
+    /// (<c>number:second:third</c>), years and months (<c>number-months</c>), or a number with an optional unit.
+    /// </summary>
     [GeneratedRegex(@"\G\s*(?<t>t)?(?<sign>[+-]?)\s*(?<number>[0-9]{1,16}(?:\.[0-9]*)?|\.[0-9]+)(?![0-9])"
         + @"(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?)(?::(?<third>[0-9]{1,2}(?:\.[0-9]*)?))?|-(?<months>[0-9]{1,2})(?![0-9-])|\s*(?<unit>[a-z]*)),?\s*")]
     private static partial Regex Part();

@@ -3,7 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Postgres.Types;
 
-/// <summary>The text of an interval in each <c>IntervalStyle</c>, and literals that name their fields.</summary>
+/// <summary>
+/// Formats and parses intervals in each <c>IntervalStyle</c>, and parses literals with a qualifier such as <c>DAY TO
+/// MINUTE</c>.
+/// </summary>
 internal static partial class IntervalTexts
 {
     public const string Postgres = "postgres";
@@ -23,7 +26,8 @@ internal static partial class IntervalTexts
     };
 
     /// <summary>
-    /// In the SQL standard's style, a minus at the start counts for all fields, unless another field has a sign.
+    /// Parses an interval. In the <c>sql_standard</c> style, a leading minus applies to all fields unless a later field
+    /// has its own sign.
     /// </summary>
     public static Interval Parse(string text, string style)
     {
@@ -36,9 +40,9 @@ internal static partial class IntervalTexts
     }
 
     /// <summary>
-    /// Reads a literal such as <c>'1 2:03' DAY TO MINUTE</c>. What is smaller than the last field is cut off.
+    /// Parses a literal such as <c>'1 2:03' DAY TO MINUTE</c> and truncates it to the qualifier's last field.
     /// </summary>
-    /// <returns>A text that means this interval in every style.</returns>
+    /// <returns>The interval in ISO 8601 format, which parses identically in every interval style.</returns>
     public static string NormalizeQualifiedLiteral(string text, string first, string last)
     {
         text = text.Trim();
@@ -51,7 +55,7 @@ internal static partial class IntervalTexts
             text = MinutesAndSeconds().Replace(text, "0:$0");
         }
 
-        // A trailing number without a unit counts the last field.
+        // A trailing number without a unit takes the qualifier's last field as its unit.
         if (LastNumber().IsMatch(text))
         {
             text = $"{text} {last}";
@@ -123,8 +127,8 @@ internal static partial class IntervalTexts
     }
 
     /// <summary>
-    /// The standard has intervals of years and months, and of days and a time, with one sign. Others get a sign on each
-    /// part.
+    /// Formats in the <c>sql_standard</c> style. The standard allows either a year-month or a day-time interval, with a
+    /// single sign. An interval that mixes these kinds or signs is written with a sign on each part.
     /// </summary>
     private static string FormatSqlStandard(Interval value)
     {

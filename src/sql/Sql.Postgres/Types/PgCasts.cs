@@ -45,7 +45,7 @@ internal static class PgCasts
         _ => null,
     };
 
-    /// <summary>Finds what <c>::</c> does; null if there is no such cast.</summary>
+    /// <summary>Finds the conversion for an explicit cast (<c>::</c>); null if there is no such cast.</summary>
     public static Func<object, object?>? Find(SqlType from, SqlType to, PgContext context)
     {
         var onlyDropsLimits = from is DecimalType && to == PgTypes.Numeric;
@@ -104,7 +104,7 @@ internal static class PgCasts
         _ => number is >= int.MinValue and <= uint.MaxValue,
     };
 
-    /// <summary>Makes a value of an integer type or an oid.</summary>
+    /// <summary>Boxes a number as the .NET type that represents the given SQL integer or OID type.</summary>
     /// <exception cref="SqlException">The type does not hold the number.</exception>
     public static object BoxInteger(long number, SqlType type)
     {
@@ -266,8 +266,8 @@ internal static class PgCasts
     }
 
     /// <summary>
-    /// The nearest double. .NET's conversion of a decimal is exact only for few digits, so others are parsed from their
-    /// text.
+    /// Converts a number to the nearest double. .NET's decimal conversion rounds correctly only for values with few
+    /// digits, so longer values are converted through text.
     /// </summary>
     public static double ToDouble(object value) => value switch
     {

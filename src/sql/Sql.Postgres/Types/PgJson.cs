@@ -7,8 +7,8 @@ using Milena.Sql.Postgres.Parsing;
 namespace Milena.Sql.Postgres.Types;
 
 /// <summary>
-/// Reads and writes the texts of json and jsonb. A jsonb has its keys once and in PostgreSQL's order, so equal values
-/// have equal texts.
+/// Parses and formats json and jsonb, which are both held as text. jsonb text is canonical: keys are unique and in
+/// PostgreSQL's order, so equal values have equal text. In this class, <c>isBinary</c> selects jsonb.
 /// </summary>
 internal static class PgJson
 {
@@ -31,7 +31,7 @@ internal static class PgJson
         }
     }
 
-    /// <summary>The text of a value as a jsonb.</summary>
+    /// <summary>Formats a value as canonical jsonb text.</summary>
     public static string Canonicalize(JsonElement value) => value.ValueKind switch
     {
         JsonValueKind.Object =>
@@ -55,7 +55,7 @@ internal static class PgJson
         _ => value.GetRawText(),
     };
 
-    /// <summary>Any value as JSON.</summary>
+    /// <summary>Serializes a SQL value of any type as JSON.</summary>
     /// <param name="isBinary">Whether the result is a jsonb, and not a json.</param>
     public static string Serialize(object? value, SqlType type, PgContext context, bool isBinary) => value switch
     {
@@ -120,7 +120,7 @@ internal static class PgJson
         }
     }
 
-    /// <summary>The index of a field, by the name that it is shown with or by its own.</summary>
+    /// <summary>Finds the index of a field by its stored name or, failing that, by its display name.</summary>
     /// <exception cref="SqlException">There is no such field.</exception>
     public static int GetFieldIndex(StructType row, string name)
     {
@@ -139,11 +139,11 @@ internal static class PgJson
         return index;
     }
 
-    /// <param name="items">As JSON.</param>
+    /// <param name="items">The items, already formatted as JSON.</param>
     public static string FormatArray(IEnumerable<string> items, bool isBinary) =>
         $"[{string.Join(isBinary ? ", " : ",", items)}]";
 
-    /// <param name="fields">The values are JSON.</param>
+    /// <param name="fields">The fields, with their values already formatted as JSON.</param>
     public static string FormatObject(IEnumerable<(string Name, string Value)> fields, bool isBinary)
     {
         if (isBinary)
@@ -163,7 +163,7 @@ internal static class PgJson
 
     public static string QuoteString(string text)
     {
-        // The enclosing object or array copies it again.
+        // Reserve twice the size, because the enclosing object or array copies the quoted string.
         CallGuard.Reserve(2 * RowEncoding.EstimateBytes(text, SqlType.String));
         var quoted = new StringBuilder("\"");
         foreach (var character in text)
@@ -189,7 +189,10 @@ internal static class PgJson
     private static string FormatTimestamp(object timestamp, TimeZoneInfo? zone) =>
         QuoteString(PgTimeTexts.FormatTimestamp(PgTimes.MicrosOf(timestamp), zone, isIso: true));
 
-    /// <summary>.NET finds half a surrogate pair only when a string is read.</summary>
+    /// <summary>
+    /// Reads JSON strings and reports an unpaired surrogate as a SQL error. .NET detects one only when the string is
+    /// read, not during parsing.
+    /// </summary>
     private static T ReadCheckingSurrogates<T>(Func<T> read)
     {
         try

@@ -24,7 +24,8 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
     }
 
     /// <summary>
-    /// PostgreSQL's text has no zero character, and clients cut a value there. JSON has an escape for it.
+    /// Creates a text field, or a JSON field if the text contains NUL. PostgreSQL text cannot contain NUL, and clients
+    /// would truncate the value there, whereas JSON can escape it.
     /// </summary>
     public static Field FromText(string name, string text)
     {
@@ -41,6 +42,7 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
 
     public static ReadOnlySpan<byte> WriteJson(Action<Utf8JsonWriter> write) => JsonWriting.ToUtf8(write, Options);
 
+    /// <summary>Converts the field's value to the type of a column.</summary>
     /// <returns>False if the column's type does not hold the value exactly.</returns>
     public bool TryFit(SqlType column, out object? value)
     {

@@ -92,7 +92,8 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
     }
 
     /// <param name="searchStart">
-    /// Where the search starts. Most records have their fields in the order of the columns.
+    /// The index of the wanted name to try first. It advances past each match, because most records list their fields
+    /// in column order.
     /// </param>
     /// <returns>Null if the field is not wanted.</returns>
     private string? ReadWantedName(ref Utf8JsonReader json, ref int searchStart)
@@ -104,11 +105,11 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
 
         for (var i = 0; i < _wanted.Length; i++)
         {
-            var at = (searchStart + i) % _wanted.Length;
-            if (json.ValueSpan.SequenceEqual(_wanted[at].Utf8))
+            var index = (searchStart + i) % _wanted.Length;
+            if (json.ValueSpan.SequenceEqual(_wanted[index].Utf8))
             {
-                searchStart = at + 1;
-                return _wanted[at].Name;
+                searchStart = index + 1;
+                return _wanted[index].Name;
             }
         }
 

@@ -12,7 +12,7 @@ namespace Milena.Sql.Postgres.Catalogs.Topics;
 /// </summary>
 /// <remarks>
 /// Methods throw <see cref="RegistryException"/> if the registry fails, and <see cref="RuleException"/> if a data rule
-/// does.
+/// fails.
 /// </remarks>
 /// <param name="wanted">The names of the fields that are needed; null for all.</param>
 internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<string>? wanted = null)
@@ -25,7 +25,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     private readonly Dictionary<(int?, Guid?), RegisteredSchema?> _schemas = [];
     private readonly Dictionary<(int?, Guid?, string), (IJsonCodec Json, SchemaCodec? Values)> _codecs = [];
 
-    /// <summary>The data as text. Data with a registered schema becomes its JSON.</summary>
+    /// <summary>Decodes the data as text. Data with a registered schema is converted to JSON.</summary>
     /// <returns>Null if the data is binary.</returns>
     public string? ReadText(byte[] data)
     {
@@ -49,7 +49,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         }
         catch (FormatException e) when (e is not RuleException)
         {
-            // The bytes only look like data of a schema.
+            // The first bytes happened to look like a schema ID, but the payload does not match that schema.
             return [];
         }
     }
@@ -100,8 +100,9 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     };
 
     /// <summary>
-    /// Gives a field of Protobuf's JSON the name and type that the schema has. The JSON is used because it is exact:
-    /// the values of streams have no nanoseconds, and no unsigned numbers of 64 bits.
+    /// Restores the schema's name and type for a field that was read from Protobuf's JSON form. Messages are read
+    /// through JSON because it is lossless, whereas the SQL values of streams support neither nanoseconds nor unsigned
+    /// 64-bit integers.
     /// </summary>
     private static Field ConvertProtobufField(Field field, ProtoShape message)
     {
@@ -134,7 +135,8 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     }
 
     /// <returns>
-    /// Null if SQL has no types for the schema, as for a record that contains itself. Its JSON is then used.
+    /// Null if the schema is not Avro or cannot be mapped to SQL types (a recursive record, for example). The data is
+    /// then read through JSON.
     /// </returns>
     private static SchemaCodec? TryCreateValueCodec(ParsedSchema schema)
     {
@@ -196,6 +198,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         }
         catch (RegistryException e) when (e.ErrorCode / 100 == 404)
         {
+            // The registry's error codes 404xx mean "not found".
             found = null;
         }
 
@@ -208,6 +211,8 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         return found;
     }
 
+    /// <summary>A payload that was prefixed with a schema ID, with the schema and the codecs to read it.</summary>
+    /// <param name="Message">The Protobuf message indexes.</param>
     private sealed record Framed(
         ParsedSchema Schema,
         IReadOnlyList<int> Message,

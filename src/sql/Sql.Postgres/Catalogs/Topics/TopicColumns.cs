@@ -11,7 +11,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Postgres.Catalogs.Topics;
 
 /// <summary>
-/// The columns of a topic in the schema <c>topics</c>: one for each guessed field, and then the parts of the record.
+/// The columns of a topic in the schema <c>topics</c>: one for each inferred field, followed by the record's key,
+/// value, headers, partition, offset and timestamp.
 /// </summary>
 /// <remarks>
 /// Every record is a row. A value that does not fit its column fails the query, and widens the column for the next
@@ -42,7 +43,8 @@ internal sealed class TopicColumns
             [.. recordColumns.Select(part => part.Name), "rowtime", "rowpartition", "rowoffset"];
         var names = new string[fields.Count];
 
-        // The field that was seen first gets the name, so that a column keeps its meaning when more fields are learned.
+        // When names collide, the field seen first keeps its name and later fields get underscores appended. A column
+        // therefore keeps its meaning when more fields are discovered.
         foreach (var (index, field) in fields.Index())
         {
             var name = PgNames.ToDisplayName(field.Name);
@@ -119,7 +121,8 @@ internal sealed class TopicColumns
     }
 
     /// <summary>
-    /// Reads the records of one reader. Columns that the query does not need stay null, and cannot fail it.
+    /// Converts records to rows for a single reader. Columns that the query does not use are left null, so bad data in
+    /// them cannot fail the query.
     /// </summary>
     private sealed class Decoder
     {

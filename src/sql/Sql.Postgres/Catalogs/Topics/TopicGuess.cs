@@ -15,12 +15,13 @@ internal sealed class TopicGuess
 
     private readonly Lock _lock = new();
 
-    /// <summary>A field that was always null has no type.</summary>
+    /// <summary>The type of each field; null if the field has only had null values so far.</summary>
     private readonly OrderedDictionary<string, SqlType?> _fields = [];
 
     private bool _hasBinaryKeys;
     private bool _hasBinaryValues;
 
+    /// <summary>Adds the record's new fields, and widens known fields to fit the record's values.</summary>
     public void Learn(in StoredRecord record, Payloads payloads)
     {
         var fields = new List<Field>();
@@ -34,8 +35,8 @@ internal sealed class TopicGuess
         }
         catch (RuleException)
         {
-            // A record that a data rule refuses says nothing about the columns. A query that needs its data fails with
-            // the rule's message.
+            // A record that a data rule rejects is ignored for inference. A query that reads the record's data fails
+            // later with the rule's message.
         }
 
         lock (_lock)
@@ -52,7 +53,9 @@ internal sealed class TopicGuess
         }
     }
 
-    /// <summary>The columns for one query. They do not change when more is learned.</summary>
+    /// <summary>
+    /// Takes a snapshot of the columns for one query. Records sampled later do not affect the snapshot.
+    /// </summary>
     public TopicColumns ToColumns(string topic)
     {
         lock (_lock)
