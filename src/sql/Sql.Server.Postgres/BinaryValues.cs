@@ -10,7 +10,9 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>The binary forms of values. Those of text types, and of JSON, are their text in UTF-8.</summary>
+/// <summary>
+/// Reads and writes values in PostgreSQL's binary wire format. Text types and JSON are sent as UTF-8 text.
+/// </summary>
 internal static class BinaryValues
 {
     /// <summary>The days from the engine's epoch, 1970, to PostgreSQL's epoch, 2000.</summary>
@@ -94,7 +96,9 @@ internal static class BinaryValues
     private static SqlException CreateInvalidBinaryError(SqlType type) =>
         SqlError.Of(States.InvalidBinary, $"incorrect binary data format for type {PgTypes.Display(type)}");
 
-    /// <summary>The ends of the range stand for infinity, and stay.</summary>
+    /// <summary>
+    /// Converts between the two epochs. MinValue and MaxValue represent infinity and are left unchanged.
+    /// </summary>
     private static T ShiftEpoch<T>(T value, T offset)
         where T : System.Numerics.IBinaryInteger<T>, System.Numerics.IMinMaxValue<T> =>
         value == T.MaxValue || value == T.MinValue ? value : checked(value + offset);
@@ -211,7 +215,7 @@ internal static class BinaryValues
         }
     }
 
-    /// <returns>Null for NaN, infinity and wrong bytes.</returns>
+    /// <returns>Null for NaN, infinity or malformed data.</returns>
     private static string? ReadNumericAsText(Message bytes)
     {
         var count = bytes.ReadUInt16();

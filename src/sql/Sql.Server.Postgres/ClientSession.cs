@@ -9,9 +9,12 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
-/// What a connection keeps between statements: settings, prepared statements, portals, and its transaction.
+/// The state of a connection between statements: settings, prepared statements, portals and the transaction.
 /// </summary>
-/// <remarks>A transaction only buffers inserted rows and changed settings. Its queries see no snapshot.</remarks>
+/// <remarks>
+/// A transaction only buffers inserted rows and changed settings; it provides no snapshot isolation. As in the
+/// protocol, the empty name denotes the unnamed prepared statement or portal.
+/// </remarks>
 internal sealed class ClientSession : IPgSession, IAsyncDisposable
 {
     private const int MaxPortals = 100;
@@ -21,11 +24,11 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     private const int MaxConcurrentInserts = 1000;
 
     /// <summary>
-    /// The limit for the rows that a transaction holds back, and for the texts of all prepared statements.
+    /// The size limit for a transaction's buffered rows and, separately, for the text of all prepared statements.
     /// </summary>
     private const int MaxBytes = 64 << 20;
 
-    /// <summary>What a row costs besides its key and value.</summary>
+    /// <summary>The estimated bytes that a buffered row uses in addition to its key and value.</summary>
     private const int RowOverhead = 100;
 
     private readonly Dictionary<string, Portal> _portals = [];
@@ -60,7 +63,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
     public SqlNode Node { get; }
 
-    /// <summary>Counts the uncommitted rows.</summary>
+    /// <summary>The memory account for the uncommitted rows.</summary>
     public MemoryAccount Memory { get; }
 
     public UserPermissions Rights { get; }
@@ -81,7 +84,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
     public string Query { get; set; } = "";
 
-    // Copies, because a cursor may read them while later statements run.
+    // Statements and Cursors return copies, because an open cursor may enumerate them while later statements change the
+    // session.
     public IReadOnlyList<PreparedInfo> Statements =>
     [
         .. _statements.Where(named => named.Key.Length > 0).Select(named => new PreparedInfo(
@@ -102,7 +106,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public DateTimeOffset TransactionStart { get; private set; } = DateTimeOffset.UtcNow;
 
     /// <summary>
-    /// Between BEGIN and its end. Otherwise a transaction lasts for one Query message, or until Sync.
+    /// Whether an explicit transaction (BEGIN) is open. If not, an implicit transaction lasts for one Query message, or
+    /// until Sync.
     /// </summary>
     public bool IsInBlock { get; set; }
 
@@ -136,7 +141,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
     public void Set(string name, string value, bool isLocal) => Change(name, value, isLocal);
 
-    /// <param name="value">Null for the initial one.</param>
+    /// <param name="value">The new value, or null to restore the session's initial value.</param>
     public void Change(string name, string? value, bool isLocal)
     {
         var changed = _settings.With(name, value, isLocal);
@@ -176,7 +181,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         _statements[name] = statement with { Memory = memory };
     }
 
-    /// <param name="name">Null for all that have a name.</param>
+    /// <param name="name">The prepared statement to remove, or null to remove all named statements.</param>
     public void Deallocate(string? name)
     {
         var names = name is null ? _statements.Keys.Where(key => key.Length > 0).ToList() : [name];
@@ -194,7 +199,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         _portals.GetValueOrDefault(name)
         ?? throw SqlError.Of(States.UnknownCursor, $"cursor \"{name}\" does not exist");
 
-    /// <summary>Opens a portal. One without a name replaces the previous one.</summary>
+    /// <summary>Opens a portal. An unnamed portal replaces the previous unnamed portal.</summary>
     public async Task<Portal> AddPortalAsync(string name, Func<Task<Portal>> open)
     {
         if (name.Length == 0)
@@ -217,7 +222,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         return portal;
     }
 
-    /// <param name="name">Null for all.</param>
+    /// <param name="name">The portal to close, or null to close all portals.</param>
     public async Task ClosePortalAsync(string? name)
     {
         var names = name is null ? _portals.Keys.ToList() : [name];
@@ -239,7 +244,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         }
     }
 
-    /// <summary>Keeps a row until the transaction commits.</summary>
+    /// <summary>Buffers a row until the transaction commits.</summary>
     public void Insert(InsertedRecord row)
     {
         RecordSize.Check("row", GetRowSize(row) - RowOverhead);
@@ -255,7 +260,7 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether a query names the topic of a row that is held back, or a stream or table of that topic.
+    /// Whether the query reads a topic that has buffered rows, either directly or through a stream or table.
     /// </summary>
     public bool HasRowsFor(Select select)
     {
@@ -339,7 +344,9 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         Change(SessionSettings.Isolation, previousSettings[SessionSettings.Isolation], isLocal: true);
     }
 
-    /// <summary>Called after an error.</summary>
+    /// <summary>
+    /// Handles a failed statement: marks an explicit transaction as failed, or rolls back an implicit one.
+    /// </summary>
     public Task FailTransactionAsync()
     {
         HasFailed = IsInBlock;
@@ -358,7 +365,10 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         _savepoints.Add((name, _pendingRows.Count, _settings));
     }
 
-    /// <summary>Drops the savepoints after this one. With a rollback, this one stays.</summary>
+    /// <summary>
+    /// Releases a savepoint or rolls back to it. Both remove all later savepoints; a release also removes the savepoint
+    /// itself.
+    /// </summary>
     public void ReleaseOrRollBackSavepoint(string savepoint, bool rollsBack)
     {
         var index = _savepoints.FindLastIndex(entry => entry.Name == savepoint);
@@ -386,10 +396,14 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         await ClosePortalAsync(null);
     }
 
-    /// <summary>A portal keeps the syntax tree and the parameters of the message that opens it.</summary>
+    /// <summary>
+    /// Opens a portal and retains the current message's memory reservation, because the portal keeps the message's
+    /// syntax tree and parameters.
+    /// </summary>
     private static async Task<Portal> OpenPortalAsync(string name, Func<Task<Portal>> open)
     {
-        // A session can have many named portals, so the free bytes of their plans count too.
+        // A statement's first FreeBytes are normally not charged. Charge them for a named portal, because a session can
+        // have many.
         StatementBudget.Step(name.Length > 0 ? StatementBudget.FreeBytes : 0);
         var memory = StatementBudget.Current?.Retain(countsAll: name.Length > 0);
         try

@@ -19,6 +19,7 @@ namespace Milena.Sql.Server.Postgres;
 /// </summary>
 internal sealed class Connection(PostgresListener listener, Socket socket, int id)
 {
+    // Request codes that a client sends in place of the protocol version in its first message.
     private const int CancelRequest = 80877102;
     private const int TlsRequest = 80877103;
     private const int GssRequest = 80877104;
@@ -27,7 +28,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long the last error may take to be sent.</summary>
+    /// <summary>The time limit for sending a fatal error before the connection closes.</summary>
     private static readonly TimeSpan FatalErrorTimeout = TimeSpan.FromSeconds(1);
 
     private readonly int _secret = BitConverter.ToInt32(RandomNumberGenerator.GetBytes(4));
@@ -73,7 +74,10 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
     }
 
-    /// <summary>An <c>inet</c> has no zone, which follows the percent sign of an IPv6 address.</summary>
+    /// <summary>
+    /// Describes an IP endpoint. An IPv6 zone ID (the part after %) is removed, because <c>inet</c> does not support
+    /// it.
+    /// </summary>
     private static EndpointInfo? DescribeEndpoint(EndPoint? endpoint) =>
         endpoint is IPEndPoint ipEndpoint
             ? new EndpointInfo(HttpAccess.HostOf(ipEndpoint.Address).Split('%')[0], ipEndpoint.Port)
@@ -153,9 +157,12 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
     }
 
-    /// <summary>Serves the requests for encryption, and reads the startup message.</summary>
-    /// <remarks>Nothing is read ahead, so that no byte from before the TLS handshake counts as encrypted.</remarks>
-    /// <returns>Its parameters; null for a request to cancel.</returns>
+    /// <summary>Handles any encryption requests, then reads the startup message.</summary>
+    /// <remarks>
+    /// The stream is read without buffering, so that plaintext sent before the TLS handshake cannot be mistaken for
+    /// encrypted data.
+    /// </remarks>
+    /// <returns>The startup parameters, or null if the client sent a CancelRequest.</returns>
     private async Task<Dictionary<string, string>?> NegotiateStartupAsync(string host, CancellationToken cancellation)
     {
         var encryptionRequests = new HashSet<int>();
@@ -166,7 +173,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             var code = message.ReadInt32();
             if (code == CancelRequest)
             {
-                // Most clients send it without TLS, even if their connection has TLS.
+                // Accept a CancelRequest without TLS: most clients send it unencrypted even if their session uses TLS.
                 var processId = message.ReadInt32();
                 var secret = message.ReadInt32();
                 listener.Cancel(processId, secret);
@@ -180,6 +187,8 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
             encryptionRequests.Add(code);
             var tls = code == TlsRequest ? listener.Security.Tls : null;
+
+            // 'S' accepts the encryption request, and 'N' declines it.
             var response = tls is null ? 'N' : 'S';
             await _stream.WriteAsync(new[] { (byte)response }, cancellation);
             if (tls is not null)
@@ -235,7 +244,9 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             .ToDictionary(StringComparer.OrdinalIgnoreCase);
     }
 
-    /// <summary>Reads ahead of the conversation, so that a statement ends when its client leaves.</summary>
+    /// <summary>
+    /// Copies from the socket in the background, so that a disconnect is noticed and cancels the running statement.
+    /// </summary>
     private async Task ReceiveAsync(PipeWriter writer, CancellationTokenSource closing)
     {
         try

@@ -8,15 +8,18 @@ using Milena.Sql.Server.Postgres.Catalogs;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
-/// Serves the messages of a client that has logged in, one after another: the simple and the extended query protocol.
+/// Handles an authenticated client's messages one at a time, using the simple and extended query protocols.
 /// </summary>
 /// <param name="checkLogin">
-/// Throws if the login is no longer accepted. Called as often as an HTTP client would log in.
+/// Throws if the credentials are no longer accepted. It is called once per query cycle, just as HTTP authenticates
+/// every request.
 /// </param>
 internal sealed class Conversation(
     ClientSession session, TopicSampler sampler, Output output, Func<ValueTask> checkLogin, ILogger log)
 {
-    /// <summary>The type of a parameter that the client leaves open, besides 0.</summary>
+    /// <summary>
+    /// The OID of the type <c>unknown</c>. Like OID 0, it asks the server to infer a parameter's type.
+    /// </summary>
     private const int UnknownOid = 705;
 
     private readonly StatementPlanner _planner = new(session, sampler);
@@ -30,8 +33,8 @@ internal sealed class Conversation(
     private bool _isIdle;
 
     /// <summary>
-    /// Where the current statement begins in the client's text; null if the message has no text, so that errors get no
-    /// position.
+    /// The offset of the current statement in the client's SQL text, used to report error positions. Null if the
+    /// message contains no SQL.
     /// </summary>
     private int? _statementOffset;
 
@@ -63,7 +66,7 @@ internal sealed class Conversation(
 
             if (_isIdle)
             {
-                // A request to cancel that came while nothing ran has no effect.
+                // Ignore a cancel request that arrived while the connection was idle.
                 lock (_gate)
                 {
                     _isIdle = false;
@@ -130,6 +133,7 @@ internal sealed class Conversation(
 
     private async Task HandleSimpleQueryAsync(string text, CancellationToken closing)
     {
+        // A simple query destroys the unnamed prepared statement.
         session.Deallocate("");
         List<(PgStatement Statement, int Offset)> statements = [];
         await RunCancelableAsync(
@@ -165,7 +169,7 @@ internal sealed class Conversation(
 
         var tag = await execution.RunAsync(portal, maxRows: 0, cancellation);
 
-        // The last statement is complete only when the rows of all are written.
+        // Commit before reporting the last statement as complete, so that success means all buffered rows were written.
         if (isLast && !session.IsInBlock)
         {
             await session.EndTransactionAsync(commits: true, closing);
@@ -174,7 +178,7 @@ internal sealed class Conversation(
         SendCompletion(tag);
     }
 
-    /// <returns>At least one statement, each with its place in the text.</returns>
+    /// <returns>The statements with their offsets in the text. Empty text yields one empty statement.</returns>
     private List<(PgStatement Statement, int Offset)> ParseStatements(string text)
     {
         var statements = new List<(PgStatement, int)>();
@@ -284,7 +288,8 @@ internal sealed class Conversation(
     {
         if (type is Types.ArrayType && encoded is { } bytes)
         {
-            // A binary item of an array has at least four bytes, and becomes an object in a list.
+            // Estimate eight times the size: an array item may take only four bytes on the wire, but becomes a boxed
+            // object in a list.
             return Sizes.Token + (8L * bytes.Length);
         }
 
@@ -298,8 +303,8 @@ internal sealed class Conversation(
             return null;
         }
 
-        // The client may read the rows by the description that it got earlier. Active Record matches on this text, and
-        // prepares again.
+        // The columns must not have changed since Parse, because the client may decode rows with the earlier
+        // description. Do not reword the message: Active Record recognizes it and prepares the statement again.
         if (prepared.Columns is null
             || !prepared.Columns.Select(GetNameAndOid).SequenceEqual(columns.Select(GetNameAndOid)))
         {
@@ -316,7 +321,10 @@ internal sealed class Conversation(
         static (string, int) GetNameAndOid(Running.ResultColumn column) => (column.Name, PgOids.Of(column.Type).Oid);
     }
 
-    /// <summary>Bind has no format code, one for all values, or one for each. 0 means text, and 1 binary.</summary>
+    /// <summary>
+    /// Checks the format codes of Bind (0 is text, 1 is binary). There may be none, a single code for all values, or
+    /// one per value.
+    /// </summary>
     private static bool AreFormatsValid(ushort[] formats, int valueCount)
     {
         var hasValidCount = formats.Length <= 1 || formats.Length == valueCount;
@@ -371,7 +379,7 @@ internal sealed class Conversation(
         _ => throw SqlError.Of(States.ProtocolViolation, "a message names neither a statement nor a portal"),
     };
 
-    /// <param name="tag">As <see cref="Execution.RunAsync"/> returns it.</param>
+    /// <param name="tag">The result of <see cref="Execution.RunAsync"/>.</param>
     private void SendCompletion(string? tag)
     {
         switch (tag)

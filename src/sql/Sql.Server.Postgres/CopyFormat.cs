@@ -6,6 +6,11 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>How COPY TO writes rows: as text, as CSV, or in PostgreSQL's binary format.</summary>
 internal sealed class CopyFormat
 {
+    // Message types of the COPY protocol.
+    private const char CopyOutResponse = 'H';
+    private const char CopyData = 'd';
+    private const char CopyDone = 'c';
+
     private static readonly string[] BinaryOptions = ["format", "encoding"];
     private static readonly string[] TextOptions = [.. BinaryOptions, "header", "delimiter", "null"];
     private static readonly string[] CsvOptions = [.. TextOptions, "quote", "escape", "force_quote"];
@@ -20,7 +25,7 @@ internal sealed class CopyFormat
     private readonly IReadOnlyList<string> _forceQuotedColumns;
 
     /// <param name="options">
-    /// By their names in lower case. Only force_quote has several values: names of columns, or <c>*</c>.
+    /// The options, keyed by lowercase name. Only force_quote can have several values: column names, or <c>*</c>.
     /// </param>
     /// <exception cref="SqlException">An option is unknown, or does not fit the others.</exception>
     public CopyFormat(IReadOnlyDictionary<string, IReadOnlyList<string>> options)
@@ -33,9 +38,9 @@ internal sealed class CopyFormat
             "binary" => BinaryOptions,
             _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"COPY format \"{format}\" not recognized"),
         };
-        if (options.Keys.Except(allowedOptions).FirstOrDefault() is { } other)
+        if (options.Keys.Except(allowedOptions).FirstOrDefault() is { } unknownOption)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, $"COPY has no option \"{other}\" for the format {format}");
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"COPY has no option \"{unknownOption}\" for the format {format}");
         }
 
         if (FindOption("encoding")?.ToUpperInvariant() is not (null or "UTF8" or "UTF-8"))
@@ -71,7 +76,7 @@ internal sealed class CopyFormat
     }
 
     /// <summary>Writes CopyOutResponse and the header.</summary>
-    /// <returns>What writes a row, and what writes the end.</returns>
+    /// <returns>A callback that writes one row, and a callback that ends the copy.</returns>
     public (Action<object?[]> Write, Action End) Begin(Output output, Cursor rows)
     {
         var columns = rows.Columns;
@@ -82,7 +87,7 @@ internal sealed class CopyFormat
         }
 
         var format = _isBinary ? 1 : 0;
-        output.Begin('H').Byte((byte)format).Int16(columns.Count);
+        output.Begin(CopyOutResponse).Byte((byte)format).Int16(columns.Count);
         foreach (var _ in columns)
         {
             output.Int16(format);
@@ -102,7 +107,7 @@ internal sealed class CopyFormat
 
         var isQuoted = columns.Select(
             column => _forceQuotedColumns.Contains("*") || _forceQuotedColumns.Contains(column.Name)).ToArray();
-        return (WriteRow, () => output.Send('c'));
+        return (WriteRow, () => output.Send(CopyDone));
 
         void WriteRow(object?[] row) => WriteLine(index =>
         {
@@ -135,19 +140,21 @@ internal sealed class CopyFormat
                 }
             }
 
-            output.Begin('d').Utf8(line.Append('\n').ToString()).End();
+            output.Begin(CopyData).Utf8(line.Append('\n').ToString()).End();
         }
     }
 
-    /// <remarks>Clients expect the signature in one message with the first row, or with the end.</remarks>
+    /// <remarks>
+    /// Clients expect the file header in the same message as the first row or, if there are no rows, as the trailer.
+    /// </remarks>
     private static (Action<object?[]> Write, Action End) BeginBinary(Output output, Cursor rows)
     {
         var isFirst = true;
-        return (RowMessages.CreateRowWriter(output, rows, [1], BeginData), End);
+        return (RowMessages.CreateRowWriter(output, rows, [Portal.BinaryFormat], BeginData), End);
 
         void BeginData()
         {
-            output.Begin('d');
+            output.Begin(CopyData);
             if (isFirst)
             {
                 // The signature, no flags, and no extension of the header.
@@ -158,13 +165,16 @@ internal sealed class CopyFormat
 
         void End()
         {
+            // The trailer is a field count of -1.
             BeginData();
             output.Int16(-1).End();
-            output.Send('c');
+            output.Send(CopyDone);
         }
     }
 
-    /// <summary>Whether a reader could not tell values from the delimiters, quotes and nulls around them.</summary>
+    /// <summary>
+    /// Whether the delimiter, quote and null string conflict, so that the output could not be parsed unambiguously.
+    /// </summary>
     private bool HasAmbiguousSeparators()
     {
         if (_nullText.AsSpan().ContainsAny(_delimiter, '\r', '\n'))

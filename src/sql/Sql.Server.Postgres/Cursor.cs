@@ -4,8 +4,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>The rows of a query, which one statement or several read. They are computed as they are read.</summary>
-/// <param name="ending">Ends the query. The cursor disposes it.</param>
+/// <summary>
+/// An open query whose rows are computed on demand. Several statements, such as successive FETCHes, may read from it.
+/// </summary>
+/// <param name="ending">Cancels the query. The cursor owns and disposes this source.</param>
 internal sealed class Cursor(
     IReadOnlyList<ResultColumn> columns,
     IAsyncEnumerable<object?[]> rows,
@@ -15,12 +17,14 @@ internal sealed class Cursor(
 {
     private readonly IAsyncEnumerator<object?[]> _rows = rows.GetAsyncEnumerator(ending.Token);
 
-    /// <summary>The plan and its values outlive the statement that opens the cursor.</summary>
+    /// <summary>
+    /// Retains the memory reservation for the plan and its values, which outlive the statement that opened the cursor.
+    /// </summary>
     private readonly IDisposable? _memory = StatementBudget.Current?.Retain();
 
     /// <summary>
-    /// The pending move to the next row. It is kept after the last row and after a failure, so that a failed cursor
-    /// does not look complete.
+    /// The pending MoveNextAsync call. The task is kept at the end of the rows and after a failure, so that a failed
+    /// cursor throws again instead of appearing exhausted.
     /// </summary>
     private Task<bool>? _moveNext;
     private bool _isClosed;
@@ -30,16 +34,16 @@ internal sealed class Cursor(
 
     public PgContext Context => context;
 
-    /// <summary>Whether it is a push query, whose rows are sent as they come.</summary>
+    /// <summary>Whether the query is a push query, whose rows are sent as they arrive.</summary>
     public bool IsPush { get; init; }
 
     /// <summary>Whether it is a push query without a limit.</summary>
     public bool IsEndless { get; init; }
 
-    /// <summary>The records that the query has left out; null if it reads none.</summary>
+    /// <summary>Counts the records that the query skipped; null if the query reads no topic.</summary>
     public DropCounter? Dropped { get; init; }
 
-    /// <summary>The user's right to the topics of the query; null if it reads none.</summary>
+    /// <summary>Rechecks the user's permission to read the query's topics; null if the query reads no topic.</summary>
     public ReadAccess? Access { get; init; }
 
     /// <returns>The warning about dropped records; null if none was dropped since the last call.</returns>
@@ -57,8 +61,10 @@ internal sealed class Cursor(
         return report.ToString().Replace('\0', ' ');
     }
 
-    /// <summary>Begins to compute the next row, unless that has begun.</summary>
-    /// <returns>False at the end.</returns>
+    /// <summary>
+    /// Starts computing the next row. Repeated calls return the same task until <see cref="Take"/> is called.
+    /// </summary>
+    /// <returns>False if there are no more rows.</returns>
     public Task<bool> HasNextAsync()
     {
         if (_isClosed)
@@ -70,7 +76,7 @@ internal sealed class Cursor(
         return _moveNext;
     }
 
-    /// <summary>The row that <see cref="HasNextAsync"/> has found.</summary>
+    /// <summary>Consumes the row that <see cref="HasNextAsync"/> computed.</summary>
     /// <param name="encoding">Reserves the memory for sending the row; null if it is not sent.</param>
     public object?[] Take(RowEncoding? encoding = null)
     {
@@ -81,7 +87,8 @@ internal sealed class Cursor(
         }
         catch (SqlException e)
         {
-            // Clients discard the rows of a failed FETCH, so the next one would leave a gap.
+            // Fail the cursor permanently. Clients discard the rows of a failed FETCH, so continuing would silently
+            // skip those rows.
             _moveNext = Task.FromException<bool>(
                 new SqlException("the cursor has run out of memory; declare it again", e) { State = e.State });
             throw;
@@ -91,7 +98,7 @@ internal sealed class Cursor(
         return _rows.Current;
     }
 
-    /// <summary>Ends the query if a statement is cancelled while it reads.</summary>
+    /// <summary>Cancels the query if the statement that is reading from the cursor is canceled.</summary>
     public CancellationTokenRegistration EndWith(CancellationToken statement) => statement.Register(ending.Cancel);
 
     public async ValueTask DisposeAsync()

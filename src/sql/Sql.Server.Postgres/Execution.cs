@@ -5,20 +5,24 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>Carries out the statement of a portal.</summary>
-/// <param name="closing">Fires when the connection ends. Only that interrupts a commit.</param>
+/// <summary>Executes the statement of a portal.</summary>
+/// <param name="closing">
+/// Canceled when the connection closes. A commit observes only this token, not the statement's cancellation.
+/// </param>
 internal sealed class Execution(
     ClientSession session, StatementPlanner planner, Output output, CancellationToken closing)
 {
     /// <summary>FETCH ALL of an endless query returns after this many rows, even if more are ready.</summary>
     private const int MaxReadyRows = 10_000;
 
-    /// <summary>Whether the statement came with others in one Query message, which is one transaction.</summary>
+    /// <summary>
+    /// Whether the statement is one of several in a Query message. Such statements share one implicit transaction.
+    /// </summary>
     public bool IsInScript { get; init; }
 
-    /// <param name="maxRows">0 for all.</param>
+    /// <param name="maxRows">The maximum number of rows to send, or 0 for no limit.</param>
     /// <returns>
-    /// The tag for CommandComplete. Empty for an empty statement, and null if the portal is suspended after its rows.
+    /// The tag for CommandComplete; empty for an empty statement; or null if the portal was suspended at the row limit.
     /// </returns>
     public async Task<string?> RunAsync(Portal portal, int maxRows, CancellationToken cancellation)
     {
@@ -59,6 +63,8 @@ internal sealed class Execution(
     {
         var requestedRows = maxRows > 0 ? maxRows : long.MaxValue;
         var limit = Math.Min(portal.Remaining, requestedRows);
+
+        // 'D' is the message type DataRow.
         var write = RowMessages.CreateRowWriter(output, rows, portal.Formats, () => output.Begin('D'));
         var count = await SendRowsAsync(rows, limit, portal.Statement as Fetch, write, cancellation);
         portal.Remaining -= count;
@@ -91,7 +97,7 @@ internal sealed class Execution(
         return FormatTag("MOVE", count);
     }
 
-    /// <param name="fetch">Null for any other statement.</param>
+    /// <param name="fetch">The FETCH or MOVE being executed; null for any other statement.</param>
     private async Task<long> SendRowsAsync(
         Cursor rows, long maxRows, Fetch? fetch, Action<object?[]> write, CancellationToken cancellation)
     {
@@ -104,6 +110,8 @@ internal sealed class Execution(
             timeoutSource.CancelAfter(timeout);
         }
 
+        // FETCH ALL on an endless query would never return, so it waits for one row and then takes only the rows that
+        // are ready.
         var takesOnlyReadyRows = rows.IsEndless && fetch is { Count: null, Timeout: null };
         using var budget = StatementBudget.Begin(cancellation);
         var encoding = new RowEncoding(rows.Columns.Select(column => column.Type));
@@ -158,6 +166,7 @@ internal sealed class Execution(
             RequireTransactionBlock("LOCK TABLE");
         }
 
+        // Nothing is locked. Preparing a query on each table only validates the table.
         foreach (var table in locks.Tables)
         {
             await planner.PrepareAsync(table with { Sql = locks.Sql }, [], length: 0, cancellation);
@@ -185,7 +194,7 @@ internal sealed class Execution(
 
     private async Task<string> SubmitDefinitionAsync(Define define, CancellationToken cancellation)
     {
-        // It takes effect at once, and no rollback could undo it.
+        // DDL takes effect immediately and cannot be rolled back.
         RejectInTransactionBlock(define.Tag);
         session.CheckWritable(define.Tag);
         if (session.Node.Engine.Parse(define.Text) is not [var statement] || CommandId.Of(statement) is null)

@@ -11,10 +11,10 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>The result of <c>INSERT … VALUES … RETURNING</c>, with which object mappers create rows.</summary>
+/// <summary>Executes <c>INSERT … VALUES … RETURNING</c>, which ORMs use to create rows.</summary>
 internal sealed class InsertedRows(ClientSession session, StatementPlanner planner, PgStatement.Returning statement)
 {
-    /// <summary>Records have times in milliseconds.</summary>
+    /// <summary>The fractional-second digits of stored times; records have millisecond precision.</summary>
     private const int TimeDigits = 3;
 
     private readonly PgStatement.Insert _insert = statement.Target;
@@ -42,7 +42,9 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
         return ([.. columns], rows);
     }
 
-    /// <returns>The index of the column that gets a value of VALUES; -1 for rowtime.</returns>
+    /// <returns>
+    /// The index of the target column for a position in a VALUES row; -1 for the pseudocolumn rowtime.
+    /// </returns>
     private int FindColumnIndex(List<ScopeColumn> sinkColumns, int valueIndex)
     {
         if (_insert.Columns.Count == 0)
@@ -69,11 +71,12 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
                 await insertion.RunAsync(arguments, context.Cancellation);
             }
 
-            // The rows wait until all are inserted, because a client may stop reading after the first.
+            // Insert all rows before returning any, because the client may stop reading after the first.
             StatementBudget.Step(Sizes.Of(row));
             rows.Add(row);
 
-            // Each expression is evaluated once, so that gen_random_uuid() returns the value that it stores.
+            // Evaluates an expression once and replaces it with the value, so that RETURNING shows exactly what was
+            // stored, even for gen_random_uuid().
             Expression EvaluateIntoRow(Expression expression, int columnIndex)
             {
                 if (columnIndex < 0)

@@ -46,7 +46,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
             var columns = ResolveTargetColumns(sink, insert.Rows[0].Count);
             foreach (var row in insert.Rows)
             {
-                // Only one row is compiled at a time.
+                // Use a separate budget per row, because only one compiled row is in memory at a time.
                 using var budget = StatementBudget.Begin(cancellation);
                 await AddRowAsync(columns, [.. CompileRow(row, columns, context).Select(value => value.Evaluate([]))]);
             }
@@ -92,7 +92,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
     }
 
     /// <summary>
-    /// Records have times in milliseconds, so these are rounded as for PostgreSQL's <c>timestamp(3)</c>.
+    /// Rounds all times in a value to milliseconds, the precision of records, like PostgreSQL's <c>timestamp(3)</c>.
     /// </summary>
     private static object? ToStoredValue(object? value, SqlType type) => (value, type) switch
     {
@@ -130,7 +130,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         return sink;
     }
 
-    /// <summary>The columns that get the values of a row.</summary>
+    /// <summary>Resolves the target column for each value of a row.</summary>
     private List<Column> ResolveTargetColumns(Source sink, int valueCount)
     {
         List<Column> sinkColumns = [.. sink.Keys, .. sink.Values];

@@ -3,10 +3,10 @@ using Milena.Sql.Postgres.Types;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>PostgreSQL's settings that a session has, with their defaults.</summary>
+/// <summary>The PostgreSQL settings that a session recognizes, with their defaults.</summary>
 internal static class KnownParameters
 {
-    /// <summary>Settings that cannot be set.</summary>
+    /// <summary>Read-only settings that describe the server.</summary>
     public static ImmutableDictionary<string, string> Facts { get; } = ParseDefaults(
         "server_version=16.4",
         "server_version_num=160004",
@@ -25,7 +25,7 @@ internal static class KnownParameters
         "shared_preload_libraries=");
 
     /// <summary>
-    /// Settings that can only be set to the value that they have, because another would change what statements mean.
+    /// Settings that may only be set to their default, because any other value would change the meaning of statements.
     /// </summary>
     public static ImmutableDictionary<string, string> Fixed { get; } = ParseDefaults(
         "client_encoding=UTF8",
@@ -52,8 +52,8 @@ internal static class KnownParameters
         $"{PgStyles.ExtraFloatDigits}=1");
 
     /// <summary>
-    /// Settings that are kept because tools set them, and have no effect. Most tune parts of PostgreSQL that Milena
-    /// lacks.
+    /// Settings that are accepted because tools set them, but have no effect. Most tune PostgreSQL features that Milena
+    /// does not have.
     /// </summary>
     public static ImmutableDictionary<string, string> Ignored { get; } = ParseDefaults(
         $"{SessionSettings.Isolation}=read committed",
@@ -188,6 +188,9 @@ internal static class KnownParameters
         .AddRange(Effective)
         .AddRange(Ignored);
 
+    /// <summary>
+    /// Whether a setting is Boolean. The two exceptions default to on or off, but also accept other values.
+    /// </summary>
     public static bool IsFlag(string name) =>
         All.GetValueOrDefault(name) is "on" or "off" && name is not ("synchronous_commit" or "debug_parallel_query");
 

@@ -6,16 +6,19 @@ using Milena.Security.Authentication;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>A client that has logged in.</summary>
-/// <param name="HoldsAsync">Whether its certificate, password or token would still be accepted.</param>
+/// <param name="HoldsAsync">Checks whether the client's certificate, password or token is still valid.</param>
 internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTask<bool>> HoldsAsync)
 {
+    // Request codes of the Authentication message ('R').
     private const int ClearPassword = 3;
     private const int Sasl = 10;
     private const int SaslContinue = 11;
     private const int SaslFinal = 12;
 
     /// <summary>Runs the authentication exchange with the client. The caller then sends AuthenticationOk.</summary>
-    /// <param name="user">The name in the startup message. A certificate or a token may stand for another one.</param>
+    /// <param name="user">
+    /// The user name in the startup message. A certificate or token may identify a different user.
+    /// </param>
     /// <exception cref="FatalException">The login is refused.</exception>
     public static async Task<Login> AuthenticateAsync(
         PostgresLogins logins,
@@ -30,6 +33,8 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
         var certificateLogin = await TryLogInAsync(authorization: null);
         if (certificateLogin is not null)
         {
+            // The certificate suffices, unless it identifies another user and a password or token can be requested
+            // instead.
             if (!acceptsSecrets || certificateLogin.Caller.Principal.Name == user)
             {
                 return certificateLogin;

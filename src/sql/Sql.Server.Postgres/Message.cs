@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>A message of a client, whose fields are read one after another.</summary>
+/// <summary>A message from the client. Its fields are read sequentially.</summary>
 /// <remarks>
 /// <code>
 /// type    1 byte    absent in the first message of a connection
@@ -38,7 +38,8 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
                 States.ProtocolViolation, $"invalid message length: a message may have {maxBytes} bytes");
         }
 
-        // The buffer grows with the bytes that arrive, so that a length alone takes no memory.
+        // Grow the buffer as data arrives, so that a client cannot force a large allocation just by declaring a large
+        // length.
         var body = Array.Empty<byte>();
         while (body.Length < length)
         {
@@ -46,7 +47,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
             var size = (int)Math.Min(length, Math.Max(InitialBufferBytes, 4L * read));
             try
             {
-                // For the bytes, and for the texts that are decoded from them.
+                // Reserve memory for the new bytes and for the strings that will be decoded from them.
                 StatementBudget.Step((1L + sizeof(char)) * (size - read));
             }
             catch (SqlException e)
@@ -75,7 +76,9 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
         }
     }
 
-    /// <summary>Drops the body. An idle connection still refers to its last message.</summary>
+    /// <summary>
+    /// Releases the body, which an idle connection would otherwise keep alive through its last message.
+    /// </summary>
     public void Dispose() => _unread = default;
 
     public char ReadChar() => (char)ReadBytes(1).Span[0];
@@ -84,7 +87,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
 
     public int ReadInt32() => BinaryPrimitives.ReadInt32BigEndian(ReadBytes(4).Span);
 
-    /// <summary>A text that ends with a zero byte.</summary>
+    /// <summary>Reads a null-terminated string.</summary>
     public string ReadString()
     {
         var length = _unread.Span.IndexOf((byte)0);
@@ -93,7 +96,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
         return text;
     }
 
-    /// <summary>Bytes with their length in front; null for the length -1.</summary>
+    /// <summary>Reads a length-prefixed value. A length of -1 means null.</summary>
     public ReadOnlyMemory<byte>? ReadValue()
     {
         var length = ReadInt32();
@@ -105,7 +108,7 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
         return ReadBytes(length);
     }
 
-    /// <summary>Items with their count in front.</summary>
+    /// <summary>Reads a list that is prefixed with a 16-bit count.</summary>
     public T[] ReadList<T>(Func<T> read) => [.. Enumerable.Range(0, ReadUInt16()).Select(_ => read())];
 
     public ReadOnlyMemory<byte> ReadRemainingBytes() => ReadBytes(_unread.Length);

@@ -12,14 +12,18 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     private byte[] _buffer = new byte[1024];
     private int _length;
 
-    /// <summary>The end of the last whole message. What follows it is dropped when a value cannot be written.</summary>
+    /// <summary>
+    /// The end of the last complete message. If writing a message fails, the partial data after this position is
+    /// discarded.
+    /// </summary>
     private int _completedLength;
 
     public bool IsFull => _completedLength >= FlushBytes;
 
-    /// <summary>False once a flush has failed, which may have sent a part of a message.</summary>
+    /// <summary>False after a failed flush, because the client may have received a partial message.</summary>
     public bool IsIntact { get; private set; } = true;
 
+    /// <summary>Starts a message, with a placeholder for the length that <see cref="End"/> fills in.</summary>
     public Output Begin(char type)
     {
         _length = _completedLength;
@@ -32,10 +36,10 @@ internal sealed class Output(Stream stream, CancellationToken closing)
         _completedLength = _length;
     }
 
-    /// <summary>A message without a body.</summary>
+    /// <summary>Writes a message without a body.</summary>
     public void Send(char type) => Begin(type).End();
 
-    /// <summary>An ErrorResponse, or a NoticeResponse for the severities WARNING and NOTICE.</summary>
+    /// <summary>Writes an ErrorResponse, or a NoticeResponse for the severities WARNING and NOTICE.</summary>
     public void Report(string severity, string state, string message, string? hint = null, int? position = null)
     {
         var type = severity is "ERROR" or "FATAL" ? 'E' : 'N';
@@ -90,10 +94,10 @@ internal sealed class Output(Stream stream, CancellationToken closing)
         return this;
     }
 
-    /// <summary>A name or a message, which ends with a zero byte and so cannot hold one.</summary>
+    /// <summary>Writes a null-terminated string. Embedded NUL characters are replaced with U+FFFD.</summary>
     public Output Text(string text) => Utf8(text.Replace('\0', '\uFFFD')).Byte(0);
 
-    /// <summary>A value with its length in front, which is -1 for null.</summary>
+    /// <summary>Writes a length-prefixed value. Null is written as the length -1.</summary>
     public void Value(object? value, Action<object> write)
     {
         Int32(-1);
@@ -106,7 +110,8 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     }
 
     /// <remarks>
-    /// Cancelling a statement does not interrupt it: the client could not tell where the next message begins.
+    /// Canceling a statement does not interrupt a flush, because after a partial write the client could not find the
+    /// start of the next message.
     /// </remarks>
     public async ValueTask FlushAsync()
     {

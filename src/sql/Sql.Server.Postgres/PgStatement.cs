@@ -2,18 +2,21 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>A statement of a client that speaks PostgreSQL's protocol.</summary>
+/// <summary>A parsed statement from a PostgreSQL client.</summary>
 internal abstract record PgStatement
 {
-    /// <summary>The start of its text, for <c>current_query()</c> and the catalog.</summary>
+    /// <summary>
+    /// The statement's text, truncated if long. It is shown by <c>current_query()</c> and the catalog.
+    /// </summary>
     public string Sql { get; init; } = "";
 
-    /// <summary>A text without a statement.</summary>
+    /// <summary>An empty query string.</summary>
     public sealed record Empty : PgStatement;
 
-    /// <summary>A statement that has nothing to do here, such as <c>UNLISTEN *</c>.</summary>
+    /// <summary>A statement that is accepted but has no effect, such as <c>UNLISTEN *</c>.</summary>
     public sealed record Nothing(string Tag) : PgStatement;
 
+    /// <summary>A query without EMIT, which returns a finite result.</summary>
     public sealed record Pull(Select Select) : PgStatement;
 
     /// <summary>A query with EMIT, in ksqlDB's dialect.</summary>
@@ -22,8 +25,8 @@ internal abstract record PgStatement
     /// <summary>A statement in ksqlDB's dialect that changes streams, tables or queries.</summary>
     public sealed record Define(string Text, string Tag) : PgStatement;
 
-    /// <param name="Columns">Empty for all.</param>
-    /// <param name="Rows">The rows of VALUES; empty if <paramref name="Query"/> gives them.</param>
+    /// <param name="Columns">The target columns; empty if the statement has no column list.</param>
+    /// <param name="Rows">The rows of VALUES; empty if the rows come from <paramref name="Query"/>.</param>
     public sealed record Insert(
         SourceReference Target,
         IReadOnlyList<string> Columns,
@@ -35,20 +38,21 @@ internal abstract record PgStatement
 
     public sealed record Copy(PgStatement Query, CopyFormat Format) : PgStatement;
 
-    /// <param name="Values">By name. Null stands for the session's default.</param>
+    /// <param name="Values">The settings to change. A null value restores the session's default.</param>
     public sealed record SetValues(
         IReadOnlyList<(string Name, string? Value)> Values, bool IsLocal, string Tag = "SET") : PgStatement;
 
     public sealed record ResetAll : PgStatement;
 
-    /// <param name="Name">Null for all.</param>
+    /// <param name="Name">The setting; null for SHOW ALL.</param>
     public sealed record Show(string? Name) : PgStatement;
 
     public sealed record DiscardAll : PgStatement;
 
-    /// <param name="Modes">As settings of the transaction.</param>
+    /// <param name="Modes">The transaction modes, such as READ ONLY, expressed as local settings.</param>
     public sealed record Begin(SetValues Modes) : PgStatement;
 
+    /// <summary>COMMIT or ROLLBACK.</summary>
     public sealed record Finish(bool Commits) : PgStatement
     {
         /// <summary>AND CHAIN: another transaction begins at once, with the same modes.</summary>
@@ -56,7 +60,7 @@ internal abstract record PgStatement
     }
 
     /// <param name="Tables">
-    /// A query of each table. Planning it checks that the table exists, and that the user may read it.
+    /// One query per table. Planning the query verifies that the table exists and that the user may read it.
     /// </param>
     public sealed record LockTables(IReadOnlyList<Pull> Tables) : PgStatement;
 
@@ -68,12 +72,12 @@ internal abstract record PgStatement
 
     public sealed record Declare(string Name, PgStatement Query, bool IsBinary, bool IsHeld) : PgStatement;
 
-    /// <param name="Count">Null for all.</param>
+    /// <param name="Count">The number of rows; null for ALL.</param>
     /// <param name="Skips">True for MOVE.</param>
     /// <param name="Timeout">How long to wait for the rows of a push query; null for no limit.</param>
     public sealed record Fetch(string Name, long? Count, bool Skips, TimeSpan? Timeout) : PgStatement;
 
-    /// <param name="Name">Null for all.</param>
+    /// <param name="Name">The cursor; null for CLOSE ALL.</param>
     public sealed record Close(string? Name) : PgStatement;
 
     public sealed record Prepare(string Name, IReadOnlyList<Types.SqlType> Types, PgStatement Statement, int Length)
@@ -81,6 +85,6 @@ internal abstract record PgStatement
 
     public sealed record Execute(string Name, IReadOnlyList<Expression> Values) : PgStatement;
 
-    /// <param name="Name">Null for all.</param>
+    /// <param name="Name">The prepared statement; null for DEALLOCATE ALL.</param>
     public sealed record Deallocate(string? Name) : PgStatement;
 }

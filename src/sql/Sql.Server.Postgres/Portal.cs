@@ -5,20 +5,21 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
-/// A statement whose parameters and columns are known. Each Bind plans it and checks its rights again.
+/// A prepared statement with its parameter types and result columns. Every Bind plans and authorizes the statement
+/// again.
 /// </summary>
 /// <param name="Columns">Null for a statement without rows.</param>
-/// <param name="Length">Of its text.</param>
+/// <param name="Length">The length of the statement's text, which counts toward the session's limit.</param>
 internal sealed record Prepared(
     PgStatement Statement, IReadOnlyList<SqlType> Types, IReadOnlyList<ResultColumn>? Columns, int Length)
 {
-    /// <summary>Keeps the memory of its text and syntax tree reserved.</summary>
+    /// <summary>The memory reservation for the statement's text and syntax tree.</summary>
     public IDisposable? Memory { get; init; }
 }
 
 /// <summary>The parameters of a statement.</summary>
-/// <param name="Types">Null items, and missing ones, are inferred.</param>
-/// <param name="Values">Null while the statement is only described.</param>
+/// <param name="Types">The declared parameter types. Null or missing entries are inferred.</param>
+/// <param name="Values">The bound values; null if the statement is being described rather than executed.</param>
 internal sealed record Arguments(IReadOnlyList<SqlType?> Types, IReadOnlyList<object?>? Values)
 {
     public static Arguments None { get; } = new([], []);
@@ -26,9 +27,14 @@ internal sealed record Arguments(IReadOnlyList<SqlType?> Types, IReadOnlyList<ob
     public PgParameters Create() => new(Types, Values);
 }
 
-/// <summary>A statement with the values of its parameters, as Bind or DECLARE makes it.</summary>
-/// <param name="rows">Its own rows, or for FETCH those of the cursor; null for a statement without rows.</param>
-/// <param name="formats">0 for text and 1 for binary: one for each column, one for all, or none for text.</param>
+/// <summary>A statement with bound parameter values, created by Bind or DECLARE.</summary>
+/// <param name="rows">
+/// The statement's result or, for FETCH, the cursor to fetch from; null if the statement returns no rows.
+/// </param>
+/// <param name="formats">
+/// The result format codes (0 is text, 1 is binary): one per column, or a single code for all columns. An empty list
+/// means text.
+/// </param>
 internal sealed class Portal(PgStatement statement, Arguments arguments, Cursor? rows, IReadOnlyList<ushort> formats)
     : IAsyncDisposable
 {
@@ -42,19 +48,19 @@ internal sealed class Portal(PgStatement statement, Arguments arguments, Cursor?
 
     public IReadOnlyList<ushort> Formats => formats;
 
-    /// <summary>How many rows it may still send.</summary>
+    /// <summary>The number of rows that the portal may still send.</summary>
     public long Remaining { get; set; } = (statement as PgStatement.Fetch)?.Count ?? long.MaxValue;
 
     /// <summary>Whether a statement without rows has run. It must not run twice.</summary>
     public bool IsDone { get; set; }
 
-    /// <summary>Declared WITH HOLD.</summary>
+    /// <summary>Whether the cursor was declared WITH HOLD.</summary>
     public bool IsHeld { get; init; }
 
-    /// <summary>Whether it is held, and its transaction has committed.</summary>
+    /// <summary>Whether this is a WITH HOLD cursor whose transaction has committed, so that it stays open.</summary>
     public bool IsCommitted { get; set; }
 
-    /// <summary>Keeps the memory of its syntax tree and parameters reserved.</summary>
+    /// <summary>The memory reservation for the portal's syntax tree and parameters.</summary>
     public IDisposable? Memory { get; set; }
 
     public static bool IsBinary(IReadOnlyList<ushort> formats, int index) => formats.Count switch

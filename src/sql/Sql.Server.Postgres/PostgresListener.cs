@@ -9,7 +9,9 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>Accepts the connections of PostgreSQL's clients. A failure in one connection ends no other.</summary>
+/// <summary>
+/// Accepts connections from PostgreSQL clients. A failure in one connection does not affect the others.
+/// </summary>
 internal sealed partial class PostgresListener : IAsyncDisposable
 {
     private readonly ListeningSockets _sockets;
@@ -39,7 +41,7 @@ internal sealed partial class PostgresListener : IAsyncDisposable
             .Start(AcceptConnectionsAsync, _stopping.Token);
     }
 
-    /// <summary>The same as those of the HTTP interface.</summary>
+    /// <summary>The connection and size limits, which are the same as for the HTTP interface.</summary>
     public static HttpLimits Limits { get; } = new();
 
     public IPEndPoint Address { get; }
@@ -66,7 +68,7 @@ internal sealed partial class PostgresListener : IAsyncDisposable
         await _stopping.CancelAsync();
         await _acceptLoop;
         _sockets.Dispose();
-        // A statement may be blocked by a registry that is gone.
+        // Limit the wait, because a statement may be blocked on an unreachable schema registry.
         await Task.WhenAll(_connectionTasks.Keys)
             .WaitAsync(Limits.StopTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -86,8 +88,8 @@ internal sealed partial class PostgresListener : IAsyncDisposable
 
     private async Task AcceptConnectionsAsync()
     {
-        // Some connections beyond the limit are still read, to tell their clients why they are refused, and to let them
-        // cancel statements.
+        // Accept a few connections beyond the limit, so that clients get an error message and cancel requests still
+        // work.
         const int SpareConnections = 50;
         while (true)
         {

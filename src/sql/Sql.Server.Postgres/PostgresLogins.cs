@@ -4,18 +4,19 @@ using Milena.Security.Authentication;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>How clients of PostgreSQL's protocol log in: as the same users as over HTTP.</summary>
-/// <param name="Judge">Judges certificates, and the passwords and tokens that clients send.</param>
-/// <param name="Authorizer">Decides what the users of <see cref="Scram"/> may do.</param>
+/// <summary>Configures authentication for PostgreSQL clients, which log in as the same users as HTTP clients.</summary>
+/// <param name="Judge">Validates client certificates, passwords and tokens.</param>
+/// <param name="Authorizer">Authorizes the users that log in through <see cref="Scram"/>.</param>
 /// <param name="RejectAsync">
-/// Gets the host, mechanism and reason of a failed SCRAM login. It logs, audits and delays the failure.
+/// Called with the host, mechanism and reason when a SCRAM login fails. It logs and audits the failure, and delays the
+/// response.
 /// </param>
 public sealed record PostgresLogins(
     IHttpLogins Judge, IAuthorizer Authorizer, Func<string, string, string, CancellationToken, Task> RejectAsync)
 {
     /// <summary>
-    /// The name of a client whose password is a token. No user can have it: names with a colon cannot log in over HTTP
-    /// either.
+    /// The user name with which a client signals that its password is a bearer token. It cannot collide with a real
+    /// user, because names that contain a colon cannot log in over HTTP either.
     /// </summary>
     public const string TokenUser = "bearer:token";
 
@@ -23,7 +24,9 @@ public sealed record PostgresLogins(
 
     public bool AcceptsTokens { get; init; }
 
-    /// <summary>The credentials for SCRAM-SHA-256; null if clients send their passwords.</summary>
-    /// <remarks>The method is the same for all names, because it would otherwise tell which users exist.</remarks>
+    /// <summary>The credentials for SCRAM-SHA-256; null to use cleartext password authentication.</summary>
+    /// <remarks>
+    /// All user names get the same authentication method, so that the method does not reveal which users exist.
+    /// </remarks>
     public ScramUsers? Scram { get; init; }
 }

@@ -7,11 +7,13 @@ namespace Milena.Sql.Server.Postgres;
 public static class PostgresProtocol
 {
     /// <summary>
-    /// Also serves PostgreSQL's protocol, with the TLS and the audit of the HTTP interface. The listener ends with the
-    /// server.
+    /// Starts a listener for the PostgreSQL protocol, using the HTTP interface's TLS and audit settings. The listener
+    /// stops when the server stops.
     /// </summary>
-    /// <param name="logins">Null only if the HTTP interface lets in every client.</param>
-    /// <returns>The actual address.</returns>
+    /// <param name="logins">
+    /// The authentication settings. May be null only if the HTTP interface requires no login.
+    /// </param>
+    /// <returns>The endpoint that the listener is bound to.</returns>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static IPEndPoint ListenForPostgres(this SqlServer server, IPEndPoint listen, PostgresLogins? logins = null)
     {

@@ -10,13 +10,15 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
-/// Reads push queries. They outlive their statement's parameters, whose values therefore become literals.
+/// Parses push queries. Parameter values are inlined as literals, because a push query outlives the statement that
+/// bound them.
 /// </summary>
 internal static class PushTexts
 {
     /// <summary>
-    /// A query uses PostgreSQL's dialect if it has syntax that ksqlDB's lacks. It also does if it reads a materialized
-    /// view and PostgreSQL's parser accepts it: the view's rows then have the types of the view's query.
+    /// Parses a push query and chooses its dialect. The PostgreSQL dialect is used if the query has syntax that ksqlDB
+    /// does not support. It is also used if the query reads a materialized view and is valid PostgreSQL, so that the
+    /// view's columns keep their PostgreSQL types. Otherwise the ksqlDB dialect is used.
     /// </summary>
     /// <exception cref="SqlException">The text is no push query, or a parameter has no value.</exception>
     public static Select Read(string text, ClientSession session, PgContext context)
@@ -61,7 +63,9 @@ internal static class PushTexts
             "?".PadRight(placeholder.End - placeholder.Start).CopyTo(marked.AsSpan(placeholder.Start));
         }
 
-        // The dialects differ in quotes and comments. A value within one of these could end it, and be read as SQL.
+        // Prevent SQL injection. The dialects tokenize quotes and comments differently, so a placeholder could lie
+        // inside a ksqlDB quote or comment, from which its value could escape. Require both lexers to find the same
+        // placeholders.
         var ksqlPositions = Lexer.Read(new string(marked)).Where(token => token.Is("?")).Select(token => token.Start);
         if (!ksqlPositions.SequenceEqual(placeholders.Select(placeholder => placeholder.Start)))
         {
@@ -87,7 +91,7 @@ internal static class PushTexts
         }
         catch (SqlException e) when (e.State != SqlError.OutOfMemory)
         {
-            // The query has syntax of ksqlDB's own, such as WINDOW TUMBLING.
+            // The query uses ksqlDB-only syntax, such as WINDOW TUMBLING.
             return false;
         }
     }

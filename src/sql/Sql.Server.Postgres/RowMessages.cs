@@ -7,20 +7,24 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>Writes RowDescription and DataRow.</summary>
 internal static class RowMessages
 {
+    private const char NoData = 'n';
+    private const char RowDescription = 'T';
+
     /// <param name="columns">Null for a statement without rows.</param>
     public static void Describe(Output output, IReadOnlyList<ResultColumn>? columns, IReadOnlyList<ushort> formats)
     {
         if (columns is null)
         {
-            output.Send('n');
+            output.Send(NoData);
             return;
         }
 
-        output.Begin('T').Int16(columns.Count);
+        output.Begin(RowDescription).Int16(columns.Count);
         foreach (var (index, column) in columns.Index())
         {
             var type = PgOids.Of(column.Type);
-            // The zeros say that the column belongs to no table, so that tools do not offer to edit it.
+            // The table OID and column number are zero ("not a table column"), so that tools do not offer to edit the
+            // result.
             output.Text(column.Name)
                 .Int32(0)
                 .Int16(0)

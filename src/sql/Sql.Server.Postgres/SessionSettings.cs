@@ -8,10 +8,14 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>The settings of a session at one moment, which SET, SHOW and ROLLBACK work with.</summary>
-/// <param name="Initial">What the client sent when it connected. RESET returns to it.</param>
-/// <param name="Lasting">What stays when the transaction commits.</param>
-/// <param name="Current">The same, with the values of SET LOCAL.</param>
+/// <summary>
+/// An immutable snapshot of a session's settings. SET creates a new snapshot, and ROLLBACK restores an earlier one.
+/// </summary>
+/// <param name="Initial">
+/// The defaults, overridden by the client's startup parameters. RESET restores these values.
+/// </param>
+/// <param name="Lasting">The values that persist after the transaction commits.</param>
+/// <param name="Current">The values in effect: <paramref name="Lasting"/>, overridden by SET LOCAL.</param>
 internal sealed partial record SessionSettings(
     ImmutableDictionary<string, string> Initial,
     ImmutableDictionary<string, string> Lasting,
@@ -22,7 +26,10 @@ internal sealed partial record SessionSettings(
     public const string ReadOnly = "transaction_read_only";
     public const string Isolation = "transaction_isolation";
 
-    /// <summary>In front of a transaction's setting, it names the one that new transactions begin with.</summary>
+    /// <summary>
+    /// The prefix of the settings that hold the defaults for new transactions, as in
+    /// <c>default_transaction_read_only</c>.
+    /// </summary>
     public const string DefaultPrefix = "default_";
 
     private const int MaxNames = 1000;
@@ -34,7 +41,9 @@ internal sealed partial record SessionSettings(
     /// <summary>Cached, because every query needs these settings and they seldom change.</summary>
     private (object? Source, IReadOnlyDictionary<string, string> Values) _cachedQuerySettings;
 
-    /// <summary>The settings whose values a client is sent at the start and after each change.</summary>
+    /// <summary>
+    /// The settings that are reported to the client (ParameterStatus) at startup and whenever they change.
+    /// </summary>
     public static IReadOnlyList<string> Reported { get; } =
     [
         "server_version", "server_encoding", "client_encoding", "application_name", "default_transaction_read_only",
@@ -43,7 +52,7 @@ internal sealed partial record SessionSettings(
         "standard_conforming_strings",
     ];
 
-    /// <summary>The settings for queries, by ksqlDB's names.</summary>
+    /// <summary>The ksqlDB settings among the current values. They are passed to queries.</summary>
     public IReadOnlyDictionary<string, string> OfQueries
     {
         get
@@ -89,7 +98,7 @@ internal sealed partial record SessionSettings(
         return new SessionSettings(initial, initial, initial).AfterTransaction();
     }
 
-    /// <summary>A duration such as 500, 500ms, 30s or 2min; a bare number is in milliseconds.</summary>
+    /// <summary>Parses a duration such as 500, 500ms, 30s or 2min. A bare number is in milliseconds.</summary>
     /// <exception cref="SqlException">The text is not a duration.</exception>
     public static TimeSpan ParseDuration(string name, string text)
     {
@@ -125,8 +134,8 @@ internal sealed partial record SessionSettings(
     };
 
     /// <summary>
-    /// The warning about a name that is meant for queries; null for none. Applications keep their own values under
-    /// other names.
+    /// Returns the warning, if any, for a name that is a ksqlDB setting or a likely misspelling of one. Other names get
+    /// no warning, because applications may define custom settings.
     /// </summary>
     public static string? FindNameWarning(string name)
     {
@@ -138,11 +147,11 @@ internal sealed partial record SessionSettings(
     public static SqlException CreateUnknownSettingError(string name) =>
         SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
 
-    /// <param name="value">Null for the initial one.</param>
+    /// <param name="value">The new value, or null to restore the initial value.</param>
     /// <exception cref="SqlException">The setting is unknown, or cannot have the value.</exception>
     public SessionSettings With(string name, string? value, bool isLocal)
     {
-        // As in PostgreSQL, applications may keep values of their own under names with a dot.
+        // As in PostgreSQL, any name that contains a dot is accepted as a custom setting.
         if (!Current.TryGetKey(name, out var canonicalName)
             && !name.Contains('.', StringComparison.Ordinal)
             && !KnownSettings.Has(name))
@@ -175,7 +184,7 @@ internal sealed partial record SessionSettings(
     public SessionSettings Reset() =>
         this with { Lasting = Initial, Current = Initial.SetItem(ReadOnly, Current[ReadOnly]) };
 
-    /// <summary>Drops the local values, and gives the next transaction its modes.</summary>
+    /// <summary>Discards SET LOCAL values and resets the transaction modes to their defaults.</summary>
     public SessionSettings AfterTransaction() => this with
     {
         Current = Lasting.SetItem(ReadOnly, Lasting[DefaultPrefix + ReadOnly])
@@ -239,7 +248,8 @@ internal sealed partial record SessionSettings(
     }
 
     /// <summary>
-    /// Clients propose their own encoding and date style when they connect, and follow those that the server reports.
+    /// Applies a startup parameter, but ignores an unsupported value. Clients propose an encoding and a date style when
+    /// they connect, and then adopt the values that the server reports.
     /// </summary>
     private SessionSettings WithProposed(string name, string value)
     {
@@ -256,6 +266,7 @@ internal sealed partial record SessionSettings(
     private static SqlException CreateInvalidValueError(string name, string value) =>
         SqlError.Of(SqlError.InvalidParameterValue, $"invalid value for parameter \"{name}\": \"{value}\"");
 
+    /// <summary>Matches <c>-c name=value</c> or <c>--name=value</c>. The value may contain backslash escapes.</summary>
     [GeneratedRegex(@"(?:-c\s*|--)([^\s=]+)=((?:\\.|[^\s\\])*)")]
     private static partial Regex Option();
 

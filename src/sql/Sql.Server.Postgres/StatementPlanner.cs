@@ -14,7 +14,7 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
-/// Finds the parameters and columns of statements, and opens their rows, with the rights of the session's user.
+/// Prepares, describes and binds statements, and opens their cursors, with the permissions of the session's user.
 /// </summary>
 internal sealed class StatementPlanner(ClientSession session, TopicSampler sampler)
 {
@@ -27,7 +27,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     }
 
     /// <exception cref="SqlException">
-    /// The transaction has failed, and the statement does not end that state.
+    /// The transaction has failed, and the statement neither ends it nor rolls back to a savepoint.
     /// </exception>
     public void CheckAccepted(PgStatement statement)
     {
@@ -43,20 +43,22 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         session.GetPortal(name).Rows ?? throw SqlError.Of(States.WrongState, $"portal \"{name}\" has no rows");
 
     /// <param name="types">The types that the client has given its parameters.</param>
-    /// <param name="length">Of the statement's text.</param>
+    /// <param name="length">The length of the statement's text.</param>
     public async Task<Prepared> PrepareAsync(
         PgStatement statement, IReadOnlyList<SqlType?> types, int length, CancellationToken cancellation)
     {
         CheckAccepted(statement);
         session.Query = statement.Sql;
-        // The plan is not kept.
+        // Use a temporary budget, because the plan is discarded once the statement has been described.
         using var budget = StatementBudget.Begin(cancellation);
         var context = CreateContext(new PgParameters(types), cancellation);
         var columns = await DescribeAsync(statement, context);
         return new Prepared(statement, context.Parameters.Types, columns, length);
     }
 
-    /// <param name="formats">Null in the simple protocol, where only the rows of a binary cursor are binary.</param>
+    /// <param name="formats">
+    /// The result formats. Null in the simple protocol, which uses text except when fetching from a BINARY cursor.
+    /// </param>
     public async Task<Portal> BindAsync(
         PgStatement statement, Arguments arguments, IReadOnlyList<ushort>? formats, CancellationToken cancellation)
     {
@@ -82,15 +84,15 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     }
 
     /// <summary>
-    /// Plans a query. Its rows may be read by later statements, after <paramref name="cancellation"/> has lost its
-    /// meaning.
+    /// Plans a query and opens a cursor on it. <paramref name="cancellation"/> applies only until this method returns,
+    /// because later statements may read the rows.
     /// </summary>
     public async Task<Cursor> OpenAsync(PgStatement query, Arguments arguments, CancellationToken cancellation)
     {
         if (!session.IsInBlock && MayReadPendingRows(query))
         {
-            // Without BEGIN, a query sees what the statements before it have inserted. An error can then no longer drop
-            // these rows.
+            // Outside an explicit transaction, a query must see the rows inserted by earlier statements, so write them
+            // now. As a result, a later error cannot roll these rows back.
             await session.WriteRowsAsync(cancellation);
         }
 

@@ -4,15 +4,18 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>LOCK, the ends of transactions, and the forms of SET that have keywords of their own.</summary>
+/// <summary>Parses LOCK, COMMIT, ROLLBACK, and the forms of SET that have special syntax.</summary>
 internal sealed partial class StatementReader
 {
-    /// <summary>A session keeps this much of its last statement's text, outside of the memory budget.</summary>
+    /// <summary>
+    /// The number of characters of a statement's text that a session retains. They are not counted in the memory
+    /// budget.
+    /// </summary>
     private const int MaxRetainedTextLength = 16_384;
 
     /// <remarks>
-    /// Milena has no locks. It accepts the three modes that SELECT and INSERT take by themselves in PostgreSQL: those
-    /// exclude only the other modes, which no session can get here.
+    /// Milena has no table locks. It accepts the three weak modes that PostgreSQL acquires implicitly for SELECT and
+    /// INSERT. Ignoring them is safe, because they conflict only with stronger modes, which are rejected here.
     /// </remarks>
     private LockTables ReadLock()
     {
@@ -51,7 +54,8 @@ internal sealed partial class StatementReader
     }
 
     /// <summary>
-    /// The only constraints are primary keys, where a new row replaces the old one. So there is no check to defer.
+    /// Parses SET CONSTRAINTS as a no-op. There is no check to defer, because the only constraints are primary keys,
+    /// and a row with a duplicate key replaces the old row.
     /// </summary>
     private Nothing ReadSetConstraints()
     {
@@ -64,7 +68,7 @@ internal sealed partial class StatementReader
         return new Nothing("SET CONSTRAINTS");
     }
 
-    /// <summary>Reads <c>INTERVAL '+02:00' HOUR TO MINUTE</c> as the text that the setting takes for it.</summary>
+    /// <summary>Parses <c>INTERVAL '+02:00' HOUR TO MINUTE</c> into a value for the <c>TimeZone</c> setting.</summary>
     private string ReadZoneOffset()
     {
         if (ParseExpression() is not Cast { Value: Literal { Value: string offset } })

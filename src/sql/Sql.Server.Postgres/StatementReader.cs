@@ -6,7 +6,7 @@ using static Milena.Sql.Server.Postgres.PgStatement;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>
-/// Reads the statements around queries: those of sessions, transactions and cursors, COPY and INSERT.
+/// Extends the query parser with COPY, INSERT, and the statements that control sessions, transactions and cursors.
 /// </summary>
 internal sealed partial class StatementReader : PgParser
 {
@@ -17,7 +17,9 @@ internal sealed partial class StatementReader : PgParser
         "DO", "PRINT",
     ];
 
-    /// <summary>What ksqlDB's dialect has after SHOW, where PostgreSQL's has a setting.</summary>
+    /// <summary>
+    /// The keywords that identify a ksqlDB SHOW statement, as opposed to PostgreSQL's SHOW of a setting.
+    /// </summary>
     private static readonly string[] KsqlListKeywords =
         ["STREAMS", "TABLES", "TOPICS", "QUERIES", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
 
@@ -161,7 +163,7 @@ internal sealed partial class StatementReader : PgParser
             return new Define(Text, "INSERT 0 0");
         }
 
-        // The longest start is CREATE OR REPLACE SOURCE STREAM.
+        // The longest prefix that ends in the object kind is CREATE OR REPLACE SOURCE STREAM.
         const int MaxLeadingWords = 5;
         var kind = Tokens.Take(MaxLeadingWords)
             .FirstOrDefault(token => token.Is("STREAM") || token.Is("TABLE") || token.Is("TYPE"));
@@ -177,7 +179,7 @@ internal sealed partial class StatementReader : PgParser
         return new Prepare(name, types, statement, Text.Length);
     }
 
-    /// <param name="end">The index of the token behind the query.</param>
+    /// <param name="end">The index of the first token after the query.</param>
     private PgStatement ReadQuery(int end)
     {
         if (!HasEmitClause(end))
@@ -369,6 +371,7 @@ internal sealed partial class StatementReader : PgParser
             return new SetValues(ReadTransactionModes(""), IsLocal: true);
         }
 
+        // Forms such as SET TIME ZONE 'UTC' need no TO or = before the value.
         var isPhrase = Array.Exists(["TIME", "NAMES", "SCHEMA", "SESSION", "ROLE", "XML"], Current.Is);
         var name = ReadSettingName();
         if (name == SessionSettings.TimeZone && Current.Is("INTERVAL"))
@@ -392,7 +395,10 @@ internal sealed partial class StatementReader : PgParser
         return new SetValues([(name, string.Join(", ", values))], isLocal);
     }
 
-    /// <summary>A name with or without dots, a phrase that stands for one, or a name in quotes as in ksqlDB.</summary>
+    /// <summary>
+    /// Reads a setting's name: a plain or dotted name, a keyword phrase such as TIME ZONE, or a string literal as in
+    /// ksqlDB.
+    /// </summary>
     private string ReadSettingName()
     {
         foreach (var (words, name) in SettingPhrases)
@@ -532,7 +538,7 @@ internal sealed partial class StatementReader : PgParser
         _ => throw Wrong(),
     };
 
-    /// <summary>A text, a number or a word.</summary>
+    /// <summary>Reads a string literal, a signed number or a bare word.</summary>
     private string ReadPlainValue()
     {
         if (TryTake("-"))
@@ -556,7 +562,7 @@ internal sealed partial class StatementReader : PgParser
 
     private string ReadNameAfter(string optional)
     {
-        // As the last word of the statement, the keyword is itself the name.
+        // If the optional keyword is the last token, it is the name itself, as in RELEASE savepoint.
         if (Peek().Kind != TokenKind.End)
         {
             TryTake(optional);

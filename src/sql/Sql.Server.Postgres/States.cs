@@ -13,7 +13,9 @@ internal sealed class FatalException(string state, string message, string? hint 
     public string? Hint => hint;
 }
 
-/// <summary>The SQLSTATE codes of connections and sessions. Those of queries are in <see cref="PgErrors"/>.</summary>
+/// <summary>
+/// The SQLSTATE codes for connection and session errors. For query errors, see <see cref="SqlError"/>.
+/// </summary>
 internal static class States
 {
     public const string Success = "00000";
@@ -44,7 +46,9 @@ internal static class States
     private const string Rejected = "42000";
     private const string SystemError = "58000";
 
-    /// <returns>Null if neither the statement nor the cluster caused the error.</returns>
+    /// <returns>
+    /// The SQLSTATE for the exception; null for an internal error, which neither the statement nor the cluster caused.
+    /// </returns>
     public static string? Of(Exception error) => error switch
     {
         _ when Causes.IsOutOfMemory(error) => SqlError.OutOfMemory,

@@ -14,7 +14,7 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>CREATE, DROP or REFRESH MATERIALIZED VIEW.</summary>
 internal sealed record ViewCommand(Statement Statement, string Tag) : PgStatement;
 
-/// <param name="Text">What follows EXPLAIN: a query, a statement that has one, or the id of a query.</param>
+/// <param name="Text">The text after EXPLAIN: a query, a statement that contains a query, or a query ID.</param>
 internal sealed record ExplainPlan(string Text) : PgStatement
 {
     public static IReadOnlyList<ResultColumn> Columns { get; } = [new("QUERY PLAN", SqlType.String)];
@@ -23,7 +23,7 @@ internal sealed record ExplainPlan(string Text) : PgStatement
 /// <summary>Runs statements about continuous queries, with a session's time zone, search path and rights.</summary>
 internal sealed class ViewCommands(ClientSession session)
 {
-    /// <returns>Null if the statement is of another kind.</returns>
+    /// <returns>Null if the statement is neither EXPLAIN nor a MATERIALIZED VIEW statement.</returns>
     /// <exception cref="SqlException">It has a syntax error, or is not supported.</exception>
     public static PgStatement? Read(string text, List<Token> tokens)
     {
@@ -82,12 +82,14 @@ internal sealed class ViewCommands(ClientSession session)
     }
 
     /// <summary>
-    /// The lines of a plan. A query without EMIT is planned as a materialized view, and its key index lookups as a pull
-    /// query.
+    /// Returns the output lines of EXPLAIN. For a query without EMIT, they show the plan it would have as a
+    /// materialized view, followed by the key index lookups it would use as a pull query.
     /// </summary>
     public async Task<IAsyncEnumerable<object?[]>> ExplainAsync(ExplainPlan explain, PgContext context)
     {
         IReadOnlyList<string> lookups = [];
+
+        // Two tokens are just a query ID and the end token.
         if (PgLexer.Read(explain.Text).Count > 2 && StatementReader.Read(explain.Text) is PgStatement.Pull pull)
         {
             await ((PgCatalog)context.Catalog).LoadAsync(pull.Select);
@@ -139,7 +141,11 @@ internal sealed class ViewCommands(ClientSession session)
         var statement = StatementReader.Read(text) switch
         {
             PgStatement.Pull pull => new CreateView(
-                "$EXPLAINED", null, false, new Dictionary<string, object?>(), new(pull.Select.Text, true)),
+                "$EXPLAINED",
+                IsTable: null,
+                IfNotExists: false,
+                new Dictionary<string, object?>(),
+                new ViewQuery(pull.Select.Text, IsPostgres: true)),
             PgStatement.Push push => PushTexts.Read(push.Text, session, context),
             PgStatement.Define define => session.Node.Engine.Parse(define.Text)[0],
             ViewCommand command => command.Statement,
@@ -162,7 +168,8 @@ internal sealed class ViewCommands(ClientSession session)
     }
 
     /// <summary>
-    /// The statement gets the session's time zone as an option, so that its text creates the same view in any session.
+    /// Applies the session's settings to CREATE MATERIALIZED VIEW. A time zone other than UTC is also written into the
+    /// statement's WITH clause, so that the text creates the same view in any session.
     /// </summary>
     private Statement WithSessionSettings(Statement statement)
     {

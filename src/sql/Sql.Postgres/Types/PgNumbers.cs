@@ -4,9 +4,10 @@ using System.Numerics;
 namespace Milena.Sql.Postgres.Types;
 
 /// <summary>
-/// Calculates with numerics as PostgreSQL does: exactly, and a quotient with at least 16 significant digits.
+/// Arithmetic on numerics with PostgreSQL's rules. Results are exact, except that a quotient is rounded to at least 16
+/// significant digits.
 /// </summary>
-/// <remarks>Methods take the values of <see cref="Decimals"/>, ints and longs.</remarks>
+/// <remarks>Operands may be ints, longs, or the decimal values that <see cref="Decimals"/> supports.</remarks>
 internal static class PgNumbers
 {
     public const int MinSignificantDigits = 16;
@@ -18,7 +19,8 @@ internal static class PgNumbers
 
     public static object Add(object left, object right)
     {
-        // Fast path. .NET's decimal rounds a result that it cannot hold, which shows as a smaller scale.
+        // Fast path: use System.Decimal. It rounds a result that does not fit by reducing the scale, so the sum is
+        // exact if the scale is unchanged.
         if (left is decimal x && right is decimal y && AreBothBelow(x, y, 1e28m))
         {
             var sum = x + y;
@@ -52,6 +54,7 @@ internal static class PgNumbers
 
     public static object Divide(object left, object right)
     {
+        // Estimate the quotient's magnitude from the leading digits, to choose a scale with enough significant digits.
         var dividend = GetLeadingGroup(left);
         var divisor = GetLeadingGroup(right);
         var quotientWeight = dividend.Weight - divisor.Weight;
@@ -81,7 +84,7 @@ internal static class PgNumbers
     }
 
     /// <summary>
-    /// Rounds to a number of places, and pads to them with zeros. A negative number rounds before the point.
+    /// Rounds or zero-pads to the given number of decimal places. Negative places round to tens, hundreds, and so on.
     /// </summary>
     public static object Round(object value, int places, Rounding rounding = Rounding.HalfAway)
     {
@@ -95,7 +98,7 @@ internal static class PgNumbers
     public static int SignOf(object value) =>
         value is decimal narrow ? Math.Sign(narrow) : Decimals.Decompose(value).Unscaled.Sign;
 
-    /// <summary>Makes a numeric of an int or long.</summary>
+    /// <summary>Converts an int or long to a numeric; other values are returned unchanged.</summary>
     public static object ToNumeric(object value) =>
         value switch { int number => (decimal)number, long number => (decimal)number, _ => value };
 
@@ -122,8 +125,8 @@ internal static class PgNumbers
     }
 
     /// <summary>
-    /// The first group of four digits that is not zero, and its place from the point. PostgreSQL chooses scales by
-    /// these.
+    /// Returns the leading nonzero base-10,000 digit (Group) and its power of 10,000 (Weight). PostgreSQL derives the
+    /// scale of a result from these two values.
     /// </summary>
     public static (int Weight, int Group) GetLeadingGroup(object value)
     {
@@ -136,7 +139,8 @@ internal static class PgNumbers
         var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture);
         var exponent = digits.Length - scale - 1;
 
-        // Unlike / and %, the shift and the mask round a negative exponent down.
+        // Divide the exponent by 4. A shift and a mask are used because, unlike / and %, they round a negative exponent
+        // down.
         var weight = exponent >> 2;
         var groupDigits = digits.PadRight(DigitsPerGroup, '0').AsSpan(0, (exponent & 3) + 1);
         return (weight, int.Parse(groupDigits, CultureInfo.InvariantCulture));

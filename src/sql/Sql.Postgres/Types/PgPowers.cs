@@ -4,8 +4,8 @@ namespace Milena.Sql.Postgres.Types;
 
 /// <summary>Roots, powers and logarithms of numerics, with at least 16 significant digits as in PostgreSQL.</summary>
 /// <remarks>
-/// They are calculated in fixed point, with <see cref="GuardDigits"/> more decimal places than the result; <c>one</c>
-/// is 1 in that representation. Callers check the domains.
+/// Calculations use fixed-point integers with <see cref="GuardDigits"/> more decimal places than the result. Variables
+/// named <c>one</c> hold 1 in that representation. Callers must check that arguments are in the function's domain.
 /// </remarks>
 internal static class PgPowers
 {
@@ -61,16 +61,17 @@ internal static class PgPowers
         var logarithm = Ln(Decimals.Of(BigInteger.Abs(unscaled), valueScale), places);
         var magnitude = Exp(logarithm * Decimals.Unscaled(exponent, places) / one, one);
 
-        // Round twice, so that an exact half which the series has missed in its last digits is still a half.
+        // The series may yield …4999 where the exact result is a tie. Rounding off half of the guard digits first
+        // restores the tie, so that the final rounding is correct.
         magnitude = Decimals.Divide(
             magnitude, Decimals.PowerOfTen(places - scale - (GuardDigits / 2)), Rounding.HalfAway);
         var isNegative = unscaled.Sign < 0 && !integerExponent.IsEven;
         return RoundToScale(isNegative ? -magnitude : magnitude, scale + (GuardDigits / 2), scale);
     }
 
-    private static int ChooseResultScale(int digits, params object[] values) =>
+    private static int ChooseResultScale(int resultExponent, params object[] operands) =>
         Math.Clamp(
-            Math.Max(PgNumbers.MinSignificantDigits - digits, values.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
+            Math.Max(PgNumbers.MinSignificantDigits - resultExponent, operands.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
 
     private static int CheckDecimalExponent(double log10)
     {
@@ -82,7 +83,7 @@ internal static class PgPowers
         return (int)log10;
     }
 
-    /// <summary>The place of the logarithm's first digit. Near 1, the logarithm is about the distance from 1.</summary>
+    /// <summary>Estimates the decimal exponent of ln(value). Near 1, it uses the approximation ln(x) ≈ x − 1.</summary>
     private static int EstimateLnExponent(object value)
     {
         if (Decimals.ToDouble(value) is >= 0.9 and <= 1.1)
@@ -116,7 +117,10 @@ internal static class PgPowers
         return root;
     }
 
-    /// <summary>Halves the exponent until the series converges fast, and squares the sum as often.</summary>
+    /// <summary>
+    /// Computes exp(x) as exp(x / 2^n) squared n times, because the Taylor series converges quickly for a small
+    /// argument.
+    /// </summary>
     private static BigInteger Exp(BigInteger exponent, BigInteger one)
     {
         var halvings = (int)BigInteger.Abs(exponent / one).GetBitLength() + 2;
@@ -137,7 +141,9 @@ internal static class PgPowers
         return sum;
     }
 
-    /// <summary>Splits off powers of 2 and 10, so that the series gets a number between 1 and 2.</summary>
+    /// <summary>
+    /// Computes ln(value) after factoring out powers of 2 and 10, so that the series is evaluated between 1 and 2.
+    /// </summary>
     private static BigInteger Ln(object value, int places)
     {
         var (unscaled, scale) = Decimals.Decompose(value);

@@ -5,7 +5,8 @@ namespace Milena.Sql.Postgres.Types;
 /// <summary>The settings of a session that change the text forms of values.</summary>
 /// <param name="IsDayFirst">Whether 01/02/2026 is the first of February.</param>
 /// <param name="FloatDigits">
-/// Above 0 for the shortest exact digits. Otherwise it is added to the 15 digits of a double, or the 6 of a real.
+/// The value of <c>extra_float_digits</c>. A positive value selects the shortest text that round-trips. Any other value
+/// is added to the default precision, which is 15 digits for a double and 6 for a real.
 /// </param>
 internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesBytes, int FloatDigits)
 {
@@ -17,17 +18,21 @@ internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesB
     public static PgStyles Default { get; } =
         new(IsDayFirst: false, IntervalTexts.Postgres, EscapesBytes: false, FloatDigits: 1);
 
-    /// <param name="setting">Gives values as <see cref="NormalizeSetting"/> returns them.</param>
+    /// <param name="setting">
+    /// Looks up a setting by name. Values must be in the form that <see cref="NormalizeSetting"/> returns.
+    /// </param>
     public static PgStyles FromSettings(Func<string, string> setting) => new(
         setting(DateStyle).EndsWith("DMY", StringComparison.Ordinal),
         setting(IntervalStyle),
         setting(ByteaOutput) == "escape",
         int.Parse(setting(ExtraFloatDigits), CultureInfo.InvariantCulture));
 
-    /// <summary>The value of one of the four settings, as SHOW spells it.</summary>
-    /// <param name="current">A date style may name only its format or only its order, and keeps the other part.</param>
-    /// <returns>Null if the setting has no such value.</returns>
-    /// <exception cref="SqlException">The value is one of PostgreSQL's that Milena lacks.</exception>
+    /// <summary>Converts a new value for one of the four settings to the form that SHOW displays.</summary>
+    /// <param name="current">
+    /// The current value. A new date style that specifies no field order keeps the current order.
+    /// </param>
+    /// <returns>Null if the value is invalid for the setting.</returns>
+    /// <exception cref="SqlException">The value is valid in PostgreSQL, but not supported by Milena.</exception>
     public static string? NormalizeSetting(string name, string value, string current)
     {
         var word = value.Trim().ToLowerInvariant();

@@ -6,10 +6,10 @@ using Milena.Sql.Functions;
 
 namespace Milena.Sql.Postgres.Types;
 
-/// <summary>The text forms of values in PostgreSQL's dialect: what literals say, and what clients get.</summary>
+/// <summary>Converts values to and from PostgreSQL's text format, which is used for literals and for results.</summary>
 internal static class PgText
 {
-    /// <summary>The limit on a text that a function or operator makes.</summary>
+    /// <summary>The maximum length of a string produced by a function or operator.</summary>
     public const int MaxLength = TextFunctions.MaxLength;
 
     private static readonly UTF8Encoding StrictUtf8 =
@@ -84,15 +84,17 @@ internal static class PgText
         return guardedParse(text)!;
     }
 
-    /// <summary>Call it before a text is made. It reserves the memory.</summary>
-    /// <exception cref="SqlException">A text of this length must not be made.</exception>
+    /// <summary>
+    /// Checks the length limit and reserves memory for a string. Call this before building the string.
+    /// </summary>
+    /// <exception cref="SqlException">The string would be too large.</exception>
     public static void CheckLength(long length)
     {
         CheckLimit(length);
         CallGuard.ReserveText(length);
     }
 
-    /// <exception cref="SqlException">No value may have this length.</exception>
+    /// <exception cref="SqlException">The length exceeds <see cref="MaxLength"/>.</exception>
     public static void CheckLimit(long length)
     {
         if (length > MaxLength)
@@ -149,7 +151,7 @@ internal static class PgText
             return text.Replace('E', 'e');
         }
 
-        // .NET changes to an exponent later than PostgreSQL.
+        // PostgreSQL switches to scientific notation at smaller magnitudes than .NET, so convert the text here.
         var sign = value < 0 ? "-" : "";
         var magnitude = text[sign.Length..];
         var digits = magnitude.Replace(".", "", StringComparison.Ordinal).TrimEnd('0');
@@ -257,6 +259,7 @@ internal static class PgText
             return PgCasts.BoxInteger(number, type);
         }
 
+        // Tell an out-of-range integer from invalid text. Only a prefix is parsed, to bound the cost.
         var leadingDigits = digits[..Math.Min(digits.Length, 100)];
         if (BigInteger.TryParse(leadingDigits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
         {
@@ -283,6 +286,7 @@ internal static class PgText
                 throw CreateInvalidInputError(text, PgTypes.Numeric);
             }
 
+            // This call throws, because a numeric cannot be NaN or infinite.
             return PgNumbers.FromDouble(special, 1);
         }
         catch (OverflowException)
@@ -334,6 +338,7 @@ internal static class PgText
             return Convert.FromHexString(digits);
         }
 
+        // Escape format: \\ is a backslash, \ooo is an octal byte, and any other byte stands for itself.
         var source = Encoding.UTF8.GetBytes(text);
         var bytes = new List<byte>();
         for (var i = 0; i < source.Length;)

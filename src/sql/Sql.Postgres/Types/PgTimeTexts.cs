@@ -6,11 +6,20 @@ namespace Milena.Sql.Postgres.Types;
 /// <summary>Dates and times as PostgreSQL writes and reads them with the date style <c>ISO</c>.</summary>
 internal static partial class PgTimeTexts
 {
+    /// <summary>Matches <c>h:m[:s[.f]]</c>, with an optional AM or PM in the group "half".</summary>
     private const string TimePattern =
         @"(?<hour>[0-9]{1,2}):(?<minute>[0-9]{1,2})(?::(?<second>[0-9]{1,2}(?:\.[0-9]*)?))?(?:\s*(?<half>[ap])m\b)?";
+
+    /// <summary>
+    /// Matches an optional zone name or UTC offset. The group "east" captures the offset's hours, minutes and seconds.
+    /// </summary>
     private const string ZonePattern = @"(?:\s*(?:(?<sign>[+-])(?<east>[0-9]{1,2})(?::?(?<east>[0-9]{2})){0,2}"
         + "|(?!(?:bc|ad)$)(?<zone>[a-z][a-z0-9_/+:-]*)))?";
 
+    /// <summary>
+    /// Matches, line by line: <c>2026-05-01</c>, <c>20260501</c>, <c>05/01/2026</c>, <c>May 1, 2026</c> and <c>1 May
+    /// 2026</c>. The empty group "ambiguous" marks the form whose field order depends on <c>DateStyle</c>.
+    /// </summary>
     private const string DatePattern = @"(?:(?<year>[0-9]{3,7})[-/.](?<month>[0-9]{1,2}|[a-z]{3,9})[-/.](?<day>[0-9]{1,2})"
         + @"|(?<year>[0-9]{4})(?<month>[0-9]{2})(?<day>[0-9]{2})"
         + @"|(?<month>[0-9]{1,2})[-/.](?<day>[0-9]{1,2})[-/.](?<year>[0-9]{4})(?<ambiguous>)"
@@ -32,7 +41,8 @@ internal static partial class PgTimeTexts
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
     /// <param name="isIso">
-    /// Whether it is written as in JSON: with a T, and always with the minutes of the offset.
+    /// Whether to use the ISO 8601 form of JSON, which has a T before the time and always includes the offset's
+    /// minutes.
     /// </param>
     public static string FormatTimestamp(long micros, TimeZoneInfo? zone, bool isIso = false)
     {
@@ -160,7 +170,9 @@ internal static partial class PgTimeTexts
         return month < 0 ? null : PgTimes.DateOf(year, month, day);
     }
 
-    /// <summary>Uses the offset in the text, or else the zone.</summary>
+    /// <summary>
+    /// Converts to UTC with the text's explicit offset or, if it has none, with <paramref name="zone"/>.
+    /// </summary>
     private static long ConvertToUtc(long local, Match parts, TimeZoneInfo zone, string text)
     {
         var offset = parts.Groups["east"].Captures.Zip([PgTimes.Hour, PgTimes.Minute, PgTimes.Second])

@@ -1,33 +1,38 @@
 namespace Milena.Sql.Postgres.Types;
 
-/// <summary>A time or timestamp that is no whole number of milliseconds.</summary>
+/// <summary>A time or timestamp with a fractional number of milliseconds.</summary>
 internal sealed record PreciseTime(long Micros) : ExtendedValue
 {
     public override int CompareTo(object other) => Micros.CompareTo(PgTimes.MicrosOf(other));
 }
 
-/// <summary>The calendar of PostgreSQL's dialect, whose times have microseconds.</summary>
+/// <summary>Calendar arithmetic for the PostgreSQL dialect, with microsecond precision.</summary>
 /// <remarks>
-/// A value is the int or long of milliseconds that records have whenever that holds it exactly, and otherwise a
-/// <see cref="PreciseTime"/>. So columns need no conversion, and each time has one form. The largest and smallest
-/// numbers are the infinities. Years are astronomical: 0 is 1 BC.
+/// A value that is a whole number of milliseconds is boxed as in records: an int for a time and a long for a timestamp.
+/// Any other value is a <see cref="PreciseTime"/>. Columns therefore need no conversion, and each value has exactly one
+/// representation. A date is an int of days since 1970. MaxValue and MinValue represent infinity and -infinity. Years
+/// are astronomical: year 0 is 1 BC.
 /// </remarks>
 internal static class PgTimes
 {
+    // Durations in microseconds.
     public const long Second = 1_000_000;
     public const long Minute = 60 * Second;
     public const long Hour = 60 * Minute;
     public const long Day = 24 * Hour;
 
     /// <summary>
-    /// The days from 1970 to the first and last dates: 24 November 4714 BC, as in PostgreSQL, and a day of the year
+    /// The supported date range, in days since 1970: from 24 November 4714 BC, as in PostgreSQL, to about the year
     /// 294,000.
     /// </summary>
     private const long FirstDay = -2_440_588, LastDay = 106_660_000;
 
     private const long MaxTimestampMs = LastDay * (Day / 1000);
 
-    /// <summary>The calendar repeats after 400 years, so a year that .NET lacks is moved by whole eras.</summary>
+    /// <summary>
+    /// The Gregorian calendar repeats every 400 years (an "era"). A year outside .NET's range is handled by shifting it
+    /// by whole eras.
+    /// </summary>
     private const int EraYears = 400, EraDays = 146_097;
 
     /// <summary>The microseconds of a timestamp since 1970, or of a time since midnight.</summary>
@@ -50,7 +55,7 @@ internal static class PgTimes
 
     public static bool IsInfiniteDate(int days) => days is int.MaxValue or int.MinValue;
 
-    /// <summary>The midnight at which a date begins.</summary>
+    /// <summary>Returns midnight at the start of a date, in microseconds since 1970.</summary>
     public static long MicrosOfDate(int days) => days switch
     {
         int.MaxValue => long.MaxValue,
@@ -65,6 +70,7 @@ internal static class PgTimes
         _ => (int)((micros - TimeOf(micros)) / Day),
     };
 
+    /// <summary>Returns the time of day, in microseconds since midnight.</summary>
     public static long TimeOf(long micros) => Modulo(micros, Day);
 
     public static int CheckDateRange(long days)
@@ -83,7 +89,7 @@ internal static class PgTimes
         return remainder < 0 ? remainder + divisor : remainder;
     }
 
-    /// <summary>0 for Sunday.</summary>
+    /// <summary>Returns the day of the week, with 0 for Sunday. Day 0 (1 January 1970) was a Thursday.</summary>
     public static int WeekdayOf(int days) => (int)Modulo(days + 4L, 7);
 
     public static (int Year, int Month, int Day) SplitDate(int days)
@@ -119,7 +125,8 @@ internal static class PgTimes
     }
 
     /// <summary>
-    /// Adds months, then days, then the time. Months and days keep the time of day that a zone's clocks show.
+    /// Adds an interval's months, then its days, then its time. Months and days are added in local time, so they
+    /// preserve the wall-clock time across daylight saving changes.
     /// </summary>
     /// <param name="zone">Null for a timestamp without time zone.</param>
     public static object Add(object timestamp, Interval interval, TimeZoneInfo? zone)
@@ -146,7 +153,7 @@ internal static class PgTimes
         return BoxTimestamp((Int128)micros + interval.Micros);
     }
 
-    /// <summary>Rounds to a number of digits of the second.</summary>
+    /// <summary>Rounds to the given number of fractional-second digits.</summary>
     public static long Round(long micros, int digits)
     {
         var unit = (long)Decimals.PowerOfTen(6 - digits);

@@ -2,14 +2,15 @@ namespace Milena.Sql.Postgres.Types;
 
 /// <summary>The types that only PostgreSQL's dialect has, and PostgreSQL's names for all types.</summary>
 /// <remarks>
-/// A smallint is held as an int, a real as a double, an oid and its kinds as a long, and a vector as a list. A uuid and
-/// JSON are held as their text, for jsonb in the one form that <see cref="PgJson"/> writes. <see cref="PgTimes"/>
-/// describes times. MAP and STRUCT are shown as jsonb.
+/// At run time, a smallint is an int, a real is a double, an oid or reg… value is a long, and a vector is a list. A
+/// uuid, json or jsonb is a string; jsonb uses the canonical form of <see cref="PgJson"/>. For times, see
+/// <see cref="PgTimes"/>. MAP and STRUCT are presented to clients as jsonb.
 /// </remarks>
 internal static class PgTypes
 {
     /// <summary>
-    /// A numeric without limits. Each value has its own scale, so it must not be fitted to this type.
+    /// The unconstrained numeric type. Each value keeps its own scale, so values must not be rescaled to this type's
+    /// nominal scale.
     /// </summary>
     public static readonly DecimalType Numeric = new(2 * Decimals.MaxDigits, Decimals.MaxDigits);
 
@@ -112,7 +113,8 @@ internal static class PgTypes
     };
 
     /// <summary>
-    /// Whether PostgreSQL has no such type. Its arrays are rectangular, so arrays of arrays are among these.
+    /// Whether the type is presented as jsonb because PostgreSQL has no equivalent. This includes arrays of arrays,
+    /// because PostgreSQL's multidimensional arrays must be rectangular.
     /// </summary>
     public static bool IsShownAsJson(SqlType type) =>
         type is MapType or StructType or ArrayType { Item: MapType or StructType or ArrayType };
@@ -143,7 +145,9 @@ internal static class PgTypes
     /// <summary>Whether values are oids that are shown as the names of their objects.</summary>
     public static bool IsReg(SqlType type) => type is Own { TypeName: ['r', 'e', 'g', ..] };
 
-    /// <summary>Whether Milena knows only the name of the type. Its only value is null.</summary>
+    /// <summary>
+    /// Whether the type is listed in the catalog but not implemented. Its only possible value is null.
+    /// </summary>
     public static bool IsAbsent(SqlType type) => type is Own { IsAbsent: true };
 
     public static bool IsTimestamp(SqlType type) => type == SqlType.Timestamp || type == TimestampTz;
@@ -160,11 +164,12 @@ internal static class PgTypes
         _ => null,
     };
 
-    /// <summary>The index of the first item.</summary>
+    /// <summary>Returns the subscript of the first item: 0 for a vector and 1 for an array.</summary>
     public static int FirstIndexOf(SqlType? type) => type == Int2Vector || type == OidVector ? 0 : 1;
 
     /// <summary>
-    /// The type without limits on digits. A literal or parameter keeps all its digits beside a column that has fewer.
+    /// Removes the precision and scale from a type, so that a literal or parameter is not rounded when it is combined
+    /// with a narrower column. Types that are shown as JSON become jsonb.
     /// </summary>
     public static SqlType WithoutLimits(SqlType type) => type switch
     {
@@ -180,6 +185,7 @@ internal static class PgTypes
         return Array.Find(NamesByType, entry => entry.Type == unlimited).Names ?? [$"{type}"];
     }
 
+    /// <summary>A type that exists only in the PostgreSQL dialect. Instances are compared by reference.</summary>
     private sealed record Own(string TypeName) : SqlType
     {
         public bool IsAbsent { get; init; }

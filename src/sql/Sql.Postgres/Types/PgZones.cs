@@ -5,10 +5,12 @@ using Milena.Sql.Functions;
 
 namespace Milena.Sql.Postgres.Types;
 
-/// <summary>Time zones by PostgreSQL's names, and conversions of microseconds between them and UTC.</summary>
+/// <summary>
+/// Resolves PostgreSQL time zone names, and converts timestamps (in microseconds) between local time and UTC.
+/// </summary>
 internal static partial class PgZones
 {
-    /// <summary>The limit of <see cref="TimeZoneInfo"/>.</summary>
+    /// <summary>The largest UTC offset that <see cref="TimeZoneInfo"/> accepts.</summary>
     private const int MaxOffsetMinutes = 14 * 60;
 
     /// <summary>Minutes east of UTC. An abbreviation has the same offset all year.</summary>
@@ -32,7 +34,8 @@ internal static partial class PgZones
         ?? throw SqlError.Of(SqlError.InvalidParameterValue, $"time zone \"{name}\" not recognized");
 
     /// <summary>
-    /// The value of the setting <c>TimeZone</c>. A number of hours and <c>interval '…'</c> count east of Greenwich.
+    /// Validates and normalizes a value of the setting <c>TimeZone</c>. Unlike a POSIX name, a plain number of hours or
+    /// an <c>interval '…'</c> is positive east of Greenwich.
     /// </summary>
     /// <exception cref="SqlException">There is no such zone.</exception>
     public static string NormalizeSetting(string value)
@@ -47,7 +50,10 @@ internal static partial class PgZones
         return value;
     }
 
-    /// <summary>Finds a zone that stands beside a time. There, CET is an offset and has no summer time.</summary>
+    /// <summary>
+    /// Finds a zone named in a timestamp literal or function argument. Abbreviations take precedence there, so CET is a
+    /// fixed offset without daylight saving time.
+    /// </summary>
     public static TimeZoneInfo FindPreferringAbbreviation(string name) => FindByAbbreviation(name) ?? Find(name);
 
     /// <summary>The microseconds by which a zone's clocks are ahead of UTC at an instant.</summary>
@@ -152,6 +158,9 @@ internal static partial class PgZones
         }
     }
 
+    /// <summary>
+    /// Matches a POSIX zone such as <c>UTC+2</c>. The groups are the sign, the hours and the minutes.
+    /// </summary>
     [GeneratedRegex("^(?:[A-Za-z]{3}|<[^>]*>)?([+-]?)([0-9]{1,2})(?::([0-5][0-9])(?::00)?)?$")]
     private static partial Regex Posix();
 }

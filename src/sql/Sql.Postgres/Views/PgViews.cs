@@ -12,7 +12,7 @@ using Milena.Sql.Views;
 
 namespace Milena.Sql.Postgres.Views;
 
-/// <summary>PostgreSQL's types and functions in views.</summary>
+/// <summary>Supplies the PostgreSQL dialect's types and functions to the planner of materialized views.</summary>
 internal sealed class PgViews(PgContext context) : IViewDialect
 {
     private const long MsPerHour = 3_600_000;
@@ -30,6 +30,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 
     public void Write(object value, IBufferWriter<byte> to, bool isKey)
     {
+        // The encoding is a count followed by that many numbers. An interval in a key is normalized, so that equal
+        // intervals such as '1 month' and '30 days' have equal bytes.
         long[] parts = value switch
         {
             PreciseTime time => [time.Micros],
@@ -92,11 +94,11 @@ internal sealed class PgViews(PgContext context) : IViewDialect
                 return FindConstantInterval(stride, compiler) is { } size
                     ? (time, GetMaxDurationMs(size) + zoneMs)
                     : null;
-            case Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] } when IsTimestamp(
-                time, compiler):
+            case Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] }
+                when IsTimestamp(time, compiler):
                 return GetMaxDurationMs(unit) is { } unitMs ? (time, unitMs + zoneMs) : null;
-            case Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] } when IsTimestamp(
-                first, compiler):
+            case Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] }
+                when IsTimestamp(first, compiler):
                 var isAscending = FindConstantInterval(step, compiler) is { } interval && interval.Span >= 0;
                 return isAscending ? (first, 0) : null;
             case Cast cast when IsTimestamp(cast.Value, compiler):
@@ -176,7 +178,10 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         return interval.IsConstant ? interval.Evaluate([]) as Interval : null;
     }
 
-    /// <summary>Rounds a sample time, so that a stride or unit that would fail for every row fails now.</summary>
+    /// <summary>
+    /// Evaluates each DATE_BIN and DATE_TRUNC call on a sample timestamp, so that an invalid stride or unit fails
+    /// during planning rather than on every row.
+    /// </summary>
     private static void CheckRoundingCalls(Expression expression, PgCompiler compiler)
     {
         foreach (var call in expression.All.OfType<Call>())
@@ -197,7 +202,10 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         }
     }
 
-    /// <returns>How far a cast can round a timestamp down; null if its result is no date or timestamp.</returns>
+    /// <returns>
+    /// The maximum amount by which the cast moves a timestamp earlier; null if the target type is neither a date nor a
+    /// timestamp.
+    /// </returns>
     private static long? FindCastRoundingMs(Cast cast)
     {
         if (cast.Type == SqlType.Date)
@@ -229,7 +237,9 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 
     private static bool IsOrdered(SqlType? type) => type is not (null or MapType or StructType or ArrayType);
 
-    /// <summary>The most that an interval can move a time forward. A month has 28 to 31 days.</summary>
+    /// <summary>
+    /// Returns an upper bound on how far an interval moves a time forward, given that a month has 28 to 31 days.
+    /// </summary>
     private static long GetMaxDurationMs(Interval span)
     {
         var daysPerMonth = span.Months > 0 ? 31 : 28;

@@ -10,10 +10,13 @@ using Milena.Streams;
 namespace Milena.Sql.Postgres.Views;
 
 /// <summary>
-/// Plans window functions for views. They reuse the functions of pull queries, on the rows that a change affects.
+/// Plans the window functions of a materialized view. When a row changes, the pull query implementations are evaluated
+/// again, but only over the affected rows.
 /// </summary>
 /// <remarks>
-/// A running total continues from the previous row's value, so it reads no earlier rows than its peers.
+/// A function's "reach" is the set of neighboring rows on which its result depends. A running total is continued from
+/// the stored total of the preceding row, so it needs no earlier rows other than the changed row's peers (rows with an
+/// equal ORDER BY value).
 /// </remarks>
 internal sealed class PgWindowSteps(
     IComparer<object?[]> order, Scope scope, PgContext context, FunctionCatalog functions, Run run)
@@ -58,7 +61,8 @@ internal sealed class PgWindowSteps(
         return call.Name switch
         {
             "COUNT" or "SUM" or "MIN" or "MAX" or "FIRST_VALUE" => true,
-            // The average of reals adds doubles, so it cannot be derived from their SUM, which rounds to a real.
+            // AVG of reals accumulates in double precision, while SUM rounds to a real, so AVG cannot be derived from
+            // SUM.
             "AVG" => _compiler.Compile(call.Arguments[0]).Type != PgTypes.Real,
             _ => false,
         };
@@ -84,7 +88,8 @@ internal sealed class PgWindowSteps(
     }
 
     /// <summary>
-    /// A value has the row's number, and then the totals: one for each call, and a sum and a count for an average.
+    /// Plans the running totals. The value stored for each row is an array: the row number, followed by one total per
+    /// call (two for AVG: its sum and its count).
     /// </summary>
     private WindowStep PlanRunningStep(List<(int Index, Call Call)> calls)
     {
@@ -114,14 +119,14 @@ internal sealed class PgWindowSteps(
             return previous is null ? values : values.ConvertAll(value => ContinueTotals(previous, value));
         }
 
-        object?[] ContinueTotals(object?[] previous, object?[] own)
+        object?[] ContinueTotals(object?[] previous, object?[] recomputed)
         {
             var combined = new object?[continuations.Count];
             for (var i = 0; i < combined.Length; i++)
             {
                 // A rank continues from the number of earlier rows, which is the first total.
                 var previousTotal = totals[i].Name == "RANK" ? previous[0] : previous[i];
-                combined[i] = continuations[i].Evaluate([previousTotal, own[i]]);
+                combined[i] = continuations[i].Evaluate([previousTotal, recomputed[i]]);
             }
 
             return combined;
@@ -179,7 +184,7 @@ internal sealed class PgWindowSteps(
         return new PgCompiler(operands, context).Compile(combination);
     }
 
-    /// <summary>Which rows on one side of a row its result depends on; null for none.</summary>
+    /// <summary>Determines which rows before or after the current row affect its result; null if none do.</summary>
     /// <param name="direction">-1 for earlier rows, 1 for later ones.</param>
     private RowReach<object?[]>? GetReach(Call call, int direction)
     {

@@ -5,7 +5,10 @@ using Milena.Streams;
 namespace Milena.Sql.Postgres.Views;
 
 /// <summary>The sum or average of numerics.</summary>
-/// <remarks>A sum has the largest scale of its current values, so there is a sum and a count for each scale.</remarks>
+/// <remarks>
+/// The result must have the largest scale among the values currently in the group. Values can be removed, so a separate
+/// sum and count are kept for each scale.
+/// </remarks>
 internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
 {
     private const int ScaleIndex = 0, CountIndex = 1, SumIndex = 2;
@@ -51,7 +54,8 @@ internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
 
 /// <summary>The sum or average of doubles.</summary>
 /// <remarks>
-/// If rows can be removed, the sum is exact: otherwise a large value would leave its rounding behind.
+/// If rows can be removed, the sum is kept exactly. With plain doubles, adding and then removing a large value would
+/// leave a rounding error in the sum.
 /// </remarks>
 internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : RunningAggregate
 {
@@ -129,14 +133,15 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
         var sum = new BigInteger((byte[])state[SignificandIndex]!);
         var magnitude = BigInteger.Abs(sum);
         var droppedBits = (int)Math.Max(0, magnitude.GetBitLength() - KeptBits);
-        var kept = (long)(magnitude >> droppedBits);
+        var leadingBits = (long)(magnitude >> droppedBits);
         if (droppedBits > 0 && BigInteger.TrailingZeroCount(magnitude) < droppedBits)
         {
-            // A sticky bit stands for the dropped bits, so that the conversion rounds as if it had them all.
-            kept |= 1;
+            // Set a sticky bit to record that nonzero bits were dropped, so that the conversion to double rounds
+            // correctly.
+            leadingBits |= 1;
         }
 
-        var finite = Math.ScaleB(sum.Sign * (double)kept, (int)state[ExponentIndex]! + droppedBits);
+        var finite = Math.ScaleB(sum.Sign * (double)leadingBits, (int)state[ExponentIndex]! + droppedBits);
         return NonFiniteValues.Where((_, kind) => state[NonFiniteCountsIndex + kind] is not 0L)
             .Aggregate(finite, (total, value) => total + value);
     }

@@ -7,7 +7,10 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres.Catalogs;
 
-/// <summary>Reads the first and the last records of topics to guess their columns, and keeps the guesses for all sessions of a node.</summary>
+/// <summary>
+/// Samples the first and last records of topics to infer their columns. The results are cached for all sessions of a
+/// node.
+/// </summary>
 /// <param name="schemas">Null if there is no schema registry.</param>
 internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas)
 {
@@ -18,7 +21,10 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>How long a sample serves statements that list the columns of many topics.</summary>
+    /// <summary>
+    /// How long a sample is reused by statements that describe several topics. A statement about a single topic always
+    /// samples its new records.
+    /// </summary>
     private static readonly TimeSpan MaxSampleAge = TimeSpan.FromMinutes(1);
 
     private static readonly ConsumerOptions Options =
@@ -100,7 +106,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
 
     private async Task SampleTopicsAsync(Dictionary<string, (Sample Sample, TopicDescription Topic)> topics, CancellationToken cancellation)
     {
-        // A partition without a leader is left out, so that one such topic does not hide the columns of all others.
+        // Skip partitions without a leader, so that one unavailable topic does not prevent sampling the others.
         var partitions = topics.Values.SelectMany(entry => entry.Topic.Partitions.Where(partition => partition.Leader is not null)
             .Select(partition => new TopicPartition(entry.Topic.Name, partition.Partition))).ToList();
         if (partitions.Count == 0)
@@ -137,7 +143,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         }
     }
 
-    /// <returns>Nothing for a topic that was deleted meanwhile.</returns>
+    /// <returns>The offsets by partition. Topics that were deleted in the meantime are omitted.</returns>
     private async Task<Dictionary<TopicPartition, long>> ListOffsetsAsync(
         List<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
@@ -176,7 +182,8 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
                         continue;
                     }
 
-                    // Compaction may have removed all records of a span. The next record then stands for them.
+                    // Compaction may have removed every record in the span, so the first record is used even if it lies
+                    // past the span's end.
                     var isFirstOfPartition = seen.Add(span.Partition);
                     if (isFirstOfPartition || record.Offset < span.End)
                     {
@@ -186,7 +193,8 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
             }
             catch (UnreadableRecordException e)
             {
-                // Drivers read the catalog when they connect, so one damaged batch must not fail it. A query of that topic reports the damage.
+                // Drivers read the catalog when they connect, so a corrupt batch must not fail the catalog query. A
+                // query on the topic itself still reports the corruption.
                 consumer.Seek(e.Partition, e.NextOffset);
             }
 
@@ -204,7 +212,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
 
         public TopicGuess Guess { get; } = new();
 
-        /// <summary>By partition, the offset from which records are new to the guess.</summary>
+        /// <summary>For each partition, the end offset at the last sampling. The next sampling starts there.</summary>
         public ConcurrentDictionary<int, long> Ends { get; } = [];
 
         public long Taken { get; set; }

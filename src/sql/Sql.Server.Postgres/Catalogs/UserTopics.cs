@@ -9,7 +9,9 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres.Catalogs;
 
-/// <summary>The topics that SHOW TOPICS shows to a user, for one statement in PostgreSQL's dialect.</summary>
+/// <summary>
+/// Gives one statement in the PostgreSQL dialect access to the topics that SHOW TOPICS lists for the user.
+/// </summary>
 internal sealed class UserTopics(
     TopicSampler sampler, UserPermissions rights, SqlSettings settings, CancellationToken cancellation) : ICatalogHost
 {
@@ -29,6 +31,7 @@ internal sealed class UserTopics(
 
     private bool IsVisible(string topic) => rights.MaySee(topic) && !_hiddenTopics.Value.IsMatch(topic);
 
+    /// <summary>Checks the user's ACLs. If there is no authenticated caller, everything is allowed.</summary>
     private bool IsAllowed(Operation operation, string topic) =>
         rights.Caller?.WouldAllow(operation, Resource.Topic(topic)) != false;
 }

@@ -22,7 +22,7 @@ internal sealed class ApiException(int code, string message, Exception? inner = 
     /// <summary>The statement that failed; null if the error concerns the whole request.</summary>
     public string? Statement { get; init => field = value is null ? null : SqlException.TruncateMessage(value); }
 
-    /// <summary>The responses to the statements before it, as JSON.</summary>
+    /// <summary>The JSON responses to the statements that ran before the failed statement.</summary>
     public IReadOnlyList<byte[]> Entities { get; init; } = [];
 
     public static int CodeOf(SqlException error) => error.IsRetriable ? Unavailable : BadStatement;

@@ -6,8 +6,8 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// Converts values to and from the JSON of ksqlDB's clients: dates and times are strings, and all other values are
-/// written as in records.
+/// Converts values to and from the JSON that ksqlDB clients use. Dates and times are strings; all other values have the
+/// same form as in JSON records.
 /// </summary>
 internal static class ApiValues
 {
@@ -86,7 +86,8 @@ internal static class ApiValues
                     entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value)),
         (_, JsonValueKind.String) when IsTime(type) =>
             Casts.Find(SqlType.String, type)!(SqlJsonCodec.Read(json, SqlType.String)!),
-        // Record formats cut a number that does not fit, as ksqlDB does, but a client that inserts must get an error.
+        // Record formats truncate an out-of-range number, as ksqlDB does. An insert must be rejected instead, so use an
+        // exact cast.
         (_, JsonValueKind.Number) when IsExactNumber(type) || IsTime(type) => ReadExactNumber(json, type),
         _ => SqlJsonCodec.Read(json, type),
     };

@@ -6,10 +6,10 @@ using Milena.Platform;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>Tells the client of a query over HTTP that records were dropped.</summary>
+/// <summary>Warns an HTTP client that its query has dropped records.</summary>
 /// <remarks>
-/// ksqlDB's Java client takes any unknown object among the rows for an error. So only a client that asks for warnings
-/// gets them there.
+/// ksqlDB's Java client treats any unknown object in the row stream as an error. Warnings are therefore written into
+/// the stream only if the client opts in with a request header.
 /// </remarks>
 internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
 {
@@ -22,10 +22,12 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
     private long _sentTotal;
     private long _sentAt;
 
-    /// <summary>Whether the client takes warnings among the rows.</summary>
+    /// <summary>Whether the client has opted in to warnings in the row stream.</summary>
     public bool AreWanted { get; } = context.Request.Headers[RequestHeader] == "true";
 
-    /// <summary>Whether there are new drops to tell of.</summary>
+    /// <summary>
+    /// Whether a warning should be written now, because more records were dropped since the last warning.
+    /// </summary>
     /// <param name="isLast">Whether the query has ended.</param>
     public bool IsDue(bool isLast)
     {
@@ -38,7 +40,7 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
         return isFirst || isLast || Stopwatch.GetElapsedTime(_sentAt) >= Interval;
     }
 
-    /// <summary>Writes a warning, which replaces the earlier ones.</summary>
+    /// <summary>Writes a warning with the cumulative count, which supersedes earlier warnings.</summary>
     public void Write(Utf8JsonWriter writer)
     {
         var report = dropped.Report();

@@ -15,8 +15,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// <c>POST /inserts-stream</c>: a line that names the stream, then a line for each row. Each row is acknowledged when
-/// it is written.
+/// Handles <c>POST /inserts-stream</c>. The first line of the body names the target, and each further line is a row.
+/// Each row is acknowledged once it is written.
 /// </summary>
 internal static class InsertsEndpoint
 {
@@ -25,7 +25,9 @@ internal static class InsertsEndpoint
     /// <summary>The maximum number of rows in flight.</summary>
     private const int MaxRowsInFlight = 1000;
 
-    /// <summary>A row in flight exists as a line, as a document and as a record.</summary>
+    /// <summary>
+    /// The memory multiplier for a row in flight, which exists as raw bytes, as a JSON document and as a record.
+    /// </summary>
     private const long CopiesOfRow = 3;
 
     public static async Task HandleAsync(HttpContext context, SqlNode node)
@@ -63,8 +65,8 @@ internal static class InsertsEndpoint
                 rowsInFlight.Writer.TryWrite(row);
                 if (row.IsFaulted)
                 {
-                    // Later rows would be written without an acknowledgement, and again when the client resumes at this
-                    // row.
+                    // Stop here. Later rows would be written without being acknowledged, and then duplicated when the
+                    // client retries from the failed row.
                     break;
                 }
 
@@ -176,8 +178,8 @@ internal static class InsertsEndpoint
                 }
                 catch (Exception e)
                 {
-                    // Stop reading rows, and cancel the pending read: the client may send nothing more until it has the
-                    // end of the response.
+                    // Stop accepting rows. Also cancel the pending read, which could otherwise hang if the client waits
+                    // for the response to end before it sends more.
                     rowsInFlight.Writer.TryComplete();
                     lines.CancelPendingRead();
                     error = SqlRoutes.ToApiError(e);

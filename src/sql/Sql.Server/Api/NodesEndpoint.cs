@@ -51,7 +51,7 @@ internal static class NodesEndpoint
         });
     }
 
-    /// <summary>Wraps a handler so that only other nodes can call it, if clients have to log in.</summary>
+    /// <summary>Wraps a handler so that it requires the nodes' shared secret, if one is configured.</summary>
     public static Func<HttpContext, SqlNode, Task> RestrictToNodes(Func<HttpContext, SqlNode, Task> handle) =>
         (context, node) =>
         {
@@ -99,15 +99,16 @@ internal static class NodesEndpoint
             JsonSerializer.SerializeToUtf8Bytes(node.Failures, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError));
 
     /// <summary>
-    /// <c>GET /topicStatistics</c>: what this node's queries have read and written. Other nodes show it in DESCRIBE
-    /// EXTENDED.
+    /// <c>GET /topicStatistics</c>: the counts of records that this node's queries have read and written. Other nodes
+    /// include them in DESCRIBE EXTENDED.
     /// </summary>
     public static Task GetTopicStatisticsAsync(HttpContext context, SqlNode node) =>
         ApiJson.RespondAsync(
             context, JsonSerializer.SerializeToUtf8Bytes(node.Statistics, ErrorsJson.Default.Statistics));
 
     /// <summary>
-    /// <c>GET /droppedRecords</c>: what this node's queries have dropped. Other nodes add it to their own counts.
+    /// <c>GET /droppedRecords</c>: the counts of records that this node's queries have dropped. Other nodes add them to
+    /// their own counts.
     /// </summary>
     public static Task GetDroppedRecordsAsync(HttpContext context, SqlNode node) =>
         ApiJson.RespondAsync(context, JsonSerializer.SerializeToUtf8Bytes(node.Dropped, ErrorsJson.Default.Dropped));

@@ -127,7 +127,8 @@ internal static class QueryEndpoint
         }
         catch (RejectedException e)
         {
-            // The status is already sent, so the loss of the right is reported in the body.
+            // The user's permission was revoked. The HTTP status has already been sent, so report the error in the
+            // body.
             await context.Response.WriteAsync(e.Message + "\n", context.RequestAborted);
         }
     }

@@ -8,14 +8,16 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// The body of <c>POST /ksql</c>, <c>/query</c> and <c>/query-stream</c>. The last path has other member names; every
-/// path accepts both sets.
+/// The body of <c>POST /ksql</c>, <c>/query</c> and <c>/query-stream</c>. ksqlDB uses different member names for
+/// <c>/query-stream</c>; here, every path accepts both sets of names.
 /// </summary>
 /// <param name="Ksql">One or more statements.</param>
 /// <param name="Sql">Another name for <c>ksql</c>.</param>
 /// <param name="StreamsProperties">Settings for the statements.</param>
 /// <param name="Properties">Another name for <c>streamsProperties</c>.</param>
-/// <param name="CommandSequenceNumber">The number of a statement that this node must have applied first.</param>
+/// <param name="CommandSequenceNumber">
+/// The sequence number of a command that this node must have applied before it runs the request.
+/// </param>
 internal sealed record KsqlRequest(
     [property: JsonPropertyName("ksql")] string? Ksql,
     [property: JsonPropertyName("sql")] string? Sql,
@@ -30,6 +32,7 @@ internal sealed record KsqlRequest(
     /// <exception cref="SqlException">A variable is not defined.</exception>
     public string Text => StatementTexts.Substitute(Given, ToStringValues(Variables));
 
+    /// <summary>The statement text as the client sent it, before variables are substituted.</summary>
     /// <exception cref="ApiException">There is no statement.</exception>
     public string Given => Ksql ?? Sql
         ?? throw new ApiException(

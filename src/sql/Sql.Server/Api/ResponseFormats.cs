@@ -33,7 +33,9 @@ internal abstract class ResponseFormat
 
     public virtual void WriteError(Utf8JsonWriter writer, ApiException error) => ApiJson.WriteError(writer, error);
 
-    /// <summary>Writes the final message of a query; null if the format has none.</summary>
+    /// <summary>
+    /// Returns a callback that writes a query's final message; null if the format has no final message.
+    /// </summary>
     public virtual Action<Utf8JsonWriter>? FinalMessage(string message) => null;
 
     private static void WriteValues(Utf8JsonWriter writer, RowStream stream, ResultRow row)

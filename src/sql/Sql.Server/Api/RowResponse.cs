@@ -9,10 +9,12 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>Sends rows as they come.</summary>
+/// <summary>Streams a query's rows to the HTTP response as they are produced.</summary>
 internal static class RowResponse
 {
-    /// <summary>Rows that follow each other closely go out together.</summary>
+    /// <summary>
+    /// While more rows are immediately available, output is buffered up to this size before it is flushed.
+    /// </summary>
     private const int FlushBytes = 16 << 10;
 
     private static readonly JsonWriterOptions Options = new()
@@ -72,8 +74,9 @@ internal static class RowResponse
         var output = context.Response.BodyWriter;
         using var writer = new Utf8JsonWriter(output, Options);
         var isLineDelimited = format.End == format.Between;
-        // A client that reads lines must see a row before the next row arrives. So a push query writes the separator
-        // after each row, not before.
+        // A client that reads line by line needs each row's line break without waiting for the next row. So separators
+        // are written after each part where the format allows it: if it is line-delimited, or if a final message will
+        // follow the last row.
         var endsWithFinalMessage = stream.IsPushQuery && format.FinalMessage("") is not null;
         var hasTrailingSeparators = isLineDelimited || endsWithFinalMessage;
 

@@ -2,10 +2,10 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary>Bounds how many requests turn a row with a schema into a record at the same time.</summary>
+/// <summary>Limits how many requests concurrently serialize a row in a format that uses the schema registry.</summary>
 /// <remarks>
-/// That blocks a thread until the registry responds. Many requests at once would block all threads of the pool, which
-/// the node's own registry needs for its responses.
+/// Serialization blocks a thread until the registry responds. Without a limit, requests could exhaust the thread pool,
+/// and a registry hosted on the same node would have no thread to respond on.
 /// </remarks>
 internal static class RowWriters
 {

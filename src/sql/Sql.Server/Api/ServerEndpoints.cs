@@ -92,7 +92,7 @@ internal static class ServerEndpoints
         await RespondAsync(context, writer => WriteClusterId(writer, cluster.Id, node));
     }
 
-    /// <summary><c>GET /status</c>: the last statement of each id.</summary>
+    /// <summary><c>GET /status</c>: the status of the latest statement for each command ID.</summary>
     public static Task ListCommandStatusesAsync(HttpContext context, SqlNode node) => RespondAsync(context, writer =>
     {
         writer.WriteStartObject("commandStatuses");
@@ -127,7 +127,7 @@ internal static class ServerEndpoints
                 ApiException.BadRequest, $"'{name}' is not a known property. SHOW PROPERTIES lists them.{hint}");
         }
 
-        // ksqlDB's clients expect a boolean, so only a client that asks for it gets the warning.
+        // ksqlDB clients expect a plain Boolean, so a warning is returned only with ?warning=true.
         if (context.Request.Query["warning"] == "true" && KnownSettings.Session.Check(name) is { } warning)
         {
             return RespondAsync(context, writer => writer.WriteString("warning", warning));

@@ -8,8 +8,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// <c>GET /ws/query</c>: a SELECT in the parameter <c>request</c>. The first message has the columns, and each further
-/// one a row.
+/// Handles <c>GET /ws/query</c>, which runs the SELECT or PRINT in the parameter <c>request</c> over a WebSocket. For a
+/// SELECT, the first message lists the columns, and each later message holds one row.
 /// </summary>
 internal static class SocketEndpoint
 {

@@ -11,14 +11,14 @@ namespace Milena.Sql.Server.Api;
 /// <summary>Maps ksqlDB's HTTP paths to their handlers.</summary>
 internal static class SqlRoutes
 {
-    /// <summary>The rights of the client that has sent a request.</summary>
+    /// <summary>Returns the permissions of the client that sent the request.</summary>
     public static UserPermissions Rights(this HttpContext context) => new(context.Caller());
 
     /// <param name="node">Returns the node once it is ready.</param>
     public static void Map(IEndpointRouteBuilder routes, Func<CancellationToken, Task<SqlNode>> node)
     {
-        // These paths need no right on the cluster: statements check rights on their topics, and information about the
-        // server is not secret.
+        // These paths require no cluster-level permission: statements are authorized per topic, and server information
+        // is not confidential.
         var noClusterRight = new ClusterRight(null);
         routes.MapPost("/ksql", HandleWith(StatementsEndpoint.HandleAsync)).WithMetadata(noClusterRight);
         routes.MapPost("/query", HandleWith(QueryEndpoint.QueryAsync)).WithMetadata(noClusterRight);
@@ -83,8 +83,8 @@ internal static class SqlRoutes
     }
 
     /// <summary>
-    /// The API error for an exception. Null if neither the request nor the cluster caused it: the host then logs it and
-    /// responds with status 500.
+    /// Maps an exception to an API error. Returns null for an internal error, which neither the request nor the cluster
+    /// caused; the host then logs the exception and responds with status 500.
     /// </summary>
     internal static ApiException? ToApiError(Exception e) => e switch
     {

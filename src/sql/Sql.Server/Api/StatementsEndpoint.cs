@@ -12,7 +12,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;
 
-/// <summary><c>POST /ksql</c>: all statements but queries.</summary>
+/// <summary>Handles <c>POST /ksql</c>, which runs every kind of statement except queries.</summary>
 internal static class StatementsEndpoint
 {
     /// <summary>The maximum number of rows in flight for one request.</summary>
@@ -33,8 +33,8 @@ internal static class StatementsEndpoint
         CheckSyntaxInAdvance(texts, node, session, context.RequestAborted);
         var entities = await RunStatementsAsync(context, node, session, texts);
 
-        // Clients find a statement's response by its index. So warnings about SET become responses of their own only
-        // if there are no other responses.
+        // Clients match responses to statements by index, and SET normally has no response. A SET warning is therefore
+        // added only if there are no other responses.
         if (entities.Count == 0)
         {
             var names = session.Settings.Keys.Except(request.Settings.Keys);
@@ -81,7 +81,8 @@ internal static class StatementsEndpoint
         }
         catch (ApiException e) when (doneCount > 0 && e.InnerException is SqlException { IsRetriable: true })
         {
-            // Clients and proxies repeat a request after status 503, which would insert its first rows twice.
+            // Report a non-retriable error. On status 503, clients and proxies would retry the whole request and insert
+            // its earlier rows twice.
             throw new ApiException(
                 ApiException.BadStatement,
                 $"{e.Message} Begin at statement {doneCount + 1}: the earlier ones have run.",
@@ -93,8 +94,8 @@ internal static class StatementsEndpoint
         }
         finally
         {
-            // Wait for the earlier rows even if a statement was refused. If one of them fails, its error replaces the
-            // rejection.
+            // Wait for earlier inserts even if a later statement failed. If an insert fails too, its exception is the
+            // one reported.
             await AwaitRowsInFlightAsync();
         }
 
@@ -127,7 +128,7 @@ internal static class StatementsEndpoint
         {
             if (statement is InsertValues insert)
             {
-                // The list keeps no values, because their memory is released with the statement.
+                // Remove the values from the tracked insert, because their memory reservation ends with the statement.
                 var written = await StartInsertAsync(insert, node, session, context.Rights(), context.RequestAborted);
                 rowsInFlight.Add((insert with { Values = [] }, written));
                 return;
@@ -137,8 +138,8 @@ internal static class StatementsEndpoint
                 await ExecuteStatementAsync(statement, node, session, context.Rights(), context.RequestAborted);
             if (entity is not null)
             {
-                // The response copies the entity into a growing buffer. Results of changes are not counted: they are
-                // small, and the request must not fail after the change.
+                // Reserve four times the entity's size, because the response copies it into a growing buffer. Command
+                // results are exempt: they are small, and the request must not fail after a command has been applied.
                 requestBudget?.Add(CommandId.Of(statement) is null ? 4L * entity.Length : 0);
                 entities.Add(entity);
             }

@@ -7,8 +7,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Api;
 
 /// <summary>
-/// <c>POST /ksql/terminate</c>: ends all queries and drops all streams and tables. The servers stay, and take new
-/// statements.
+/// Handles <c>POST /ksql/terminate</c>, which terminates all queries and drops all streams and tables. The servers keep
+/// running and accept new statements.
 /// </summary>
 internal static class TerminateEndpoint
 {

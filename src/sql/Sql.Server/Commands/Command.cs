@@ -5,8 +5,10 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.Server.Commands;
 
 /// <summary>A statement as the command topic stores it, in ksqlDB's JSON.</summary>
-/// <param name="Statement">With its semicolon.</param>
-/// <param name="Properties">The settings that came with it. ksqlDB writes numbers and booleans too.</param>
+/// <param name="Statement">The statement's text, including the final semicolon.</param>
+/// <param name="Properties">
+/// The settings that the client sent. Values are JSON elements, because ksqlDB also writes numbers and Booleans.
+/// </param>
 /// <param name="ServerProperties">The settings of the server that accepted the statement.</param>
 /// <param name="Plan">ksqlDB's own plan. It is neither read nor written here.</param>
 internal sealed record Command(
@@ -29,15 +31,17 @@ internal sealed record Command(
     }
 
     /// <summary>
-    /// What stands in the place of a statement that starts a view. The plan has the statement itself.
+    /// Returns the placeholder that is stored instead of a statement that creates a view. The real statement is stored
+    /// in the <see cref="SavedPlan"/>.
     /// </summary>
     /// <remarks>
-    /// Earlier versions skip what they cannot parse. They parse this, and then wait at the plan that they do not know.
+    /// Older nodes skip a statement that they cannot parse. They can parse the placeholder, so they go on to read the
+    /// plan, find an unknown kind, and wait there instead of skipping the command.
     /// </remarks>
     public static string PlaceholderFor(Source view) =>
         $"DESCRIBE `{view.Name.Replace("`", "``", StringComparison.Ordinal)}`;";
 
-    /// <summary>The settings that the statement is carried out with.</summary>
+    /// <summary>The settings for executing the statement: the server's, followed by the client's overrides.</summary>
     public IEnumerable<KeyValuePair<string, string>> Settings =>
         (ServerProperties ?? Empty)
             .Concat(Properties ?? Empty)

@@ -12,7 +12,8 @@ namespace Milena.Sql.Server.Commands;
 internal sealed record CommandRecord(Command Command, Statement Statement, Change? Change)
 {
     /// <summary>
-    /// The header of a record that a mirror has written. Of the records with one value, only the first counts.
+    /// The header that marks a record written by a mirror. If several records have the same header value, only the
+    /// first is applied.
     /// </summary>
     public const string OriginHeader = "milena.mirror";
 
@@ -48,8 +49,8 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
         if (change is AddQuery add
             && command.IsSetByServer(QueryOptions.Guarantee, add.Settings[QueryOptions.Guarantee]))
         {
-            // The guarantee came from the server's settings, which may have changed since. The current setting applies
-            // to the query.
+            // The processing guarantee was the server's default at the time, not the client's choice. Remove it so that
+            // the query follows the server's current setting.
             change = add with { Settings = add.Settings.With(QueryOptions.Guarantee, null) };
         }
 

@@ -10,40 +10,44 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Server.Commands;
 
 /// <summary>
-/// What a statement resolved to when it was accepted: columns, formats, schemas, topic and query id. Later versions
-/// apply this plan, even if they would infer something else.
+/// The result of resolving a statement when it was accepted: its columns, formats, schemas, topic and query ID. Later
+/// versions replay this plan, even if they would resolve the statement differently.
 /// </summary>
 /// <remarks>
 /// The plan is stored in a header of the statement's record, because ksqlDB refuses unknown JSON members. New members
 /// must be optional: the plans of all earlier versions must stay readable.
 /// </remarks>
 /// <param name="Change">
-/// source, alter, query, view, replace, drop, terminate, pause, resume, type, drop-type or setting. "replace" is a
-/// query with <see cref="AddQuery.KeepsColumns"/>. It is a separate kind so that a node of an earlier version refuses
-/// it and keeps running the replaced query. On such a node, the new query would have different columns. For the same
-/// reason, both kinds end with <see cref="ExactLiterals"/> if the query has a literal to which earlier versions gave
-/// another type.
+/// The kind of change: source, alter, query, view, replace, drop, terminate, pause, resume, type, drop-type or setting.
+/// "replace" is a query with <see cref="AddQuery.KeepsColumns"/>. An older node would give that query different
+/// columns, so it has a separate kind, which an older node rejects while it keeps running the replaced query. For the
+/// same reason, "query" and "replace" get the suffix <see cref="ExactLiterals"/> if the query contains a literal that
+/// older versions typed differently.
 /// </param>
 /// <param name="Sink">The source that the statement creates, or that its query writes to.</param>
 /// <param name="Begins">
 /// For topics that a query reads from their end: the end offset of each partition when the statement was accepted.
 /// </param>
-/// <param name="Topics">The ids of these topics, or the id of the topic to delete.</param>
+/// <param name="Topics">
+/// The IDs of the topics in <paramref name="Begins"/> or, for a drop, the ID of the topic to delete.
+/// </param>
 /// <param name="Expected">The columns of the streams and tables that the query was planned for.</param>
 /// <param name="MovesStreams">
 /// Whether joins repartition streams to match tables. In plans of the first version, they repartition tables to match
 /// streams.
 /// </param>
-/// <param name="BindsAll">As <see cref="AddQuery.BindsAll"/>.</param>
+/// <param name="BindsAll">See <see cref="AddQuery.BindsAll"/>.</param>
 /// <param name="ExactNumbers">
-/// False in plans of earlier versions, whose queries keep their numbers: see <see cref="ApplyLegacyNumberRules"/>.
+/// False in plans written by older versions, whose queries keep the old numeric semantics. See
+/// <see cref="ApplyLegacyNumberRules"/>.
 /// </param>
 /// <param name="IsPaused">
-/// As <see cref="AddQuery.IsPaused"/>. Only mirrors write it, which no cluster with earlier versions has.
+/// See <see cref="AddQuery.IsPaused"/>. Older nodes never see this flag, because only mirrors set it and a cluster with
+/// older nodes has no mirrors.
 /// </param>
 /// <param name="Groups">
-/// As <see cref="PauseOrResume.NewGroups"/>. The kind is then <see cref="ResumeInNewGroups"/>, at which a node of an
-/// earlier version waits: it would run the query a second time in another group.
+/// See <see cref="PauseOrResume.NewGroups"/>. If set, the kind is <see cref="ResumeInNewGroups"/>. An older node does
+/// not know that kind and waits, which keeps it from running the query a second time in a different consumer group.
 /// </param>
 /// <param name="View">Null unless the kind is "view".</param>
 internal sealed record SavedPlan(
@@ -166,11 +170,12 @@ internal sealed record SavedPlan(
     }
 
     /// <summary>
-    /// An expression as earlier versions ran it: -2147483648 was a BIGINT, and decimals were rounded to 28 digits.
+    /// Rewrites an expression to the semantics of older versions, in which -2147483648 was a BIGINT and decimals were
+    /// rounded to 28 digits.
     /// </summary>
     /// <remarks>
-    /// The state of a query has these types, and the queries that read its results may still run on nodes of those
-    /// versions.
+    /// The old types must be preserved, because the query's state is stored with them and downstream queries may still
+    /// run on older nodes.
     /// </remarks>
     private static Expression? ApplyLegacyNumberRules(Expression part) => part switch
     {
@@ -220,11 +225,11 @@ internal sealed record SavedPlan(
     }
 }
 
-/// <summary>This node does not understand a statement that nodes of a later version apply.</summary>
+/// <summary>Thrown when a command was written by a newer version and this node cannot interpret its plan.</summary>
 internal sealed class LaterVersionException(string kind)
     : Exception($"The plan of the statement is of a kind that this version does not know: {kind}. Update this node.");
 
-/// <summary>A column and its type, as SQL writes it.</summary>
+/// <summary>A column with its type in SQL syntax.</summary>
 /// <param name="Header">The record header that the column is read from.</param>
 internal sealed record SavedColumn(string Name, string Type, string? Header = null);
 
@@ -274,7 +279,7 @@ internal sealed record SavedSource(
         Of(source.KeySchema),
         Of(source.ValueSchema));
 
-    /// <param name="text">The statement that made it.</param>
+    /// <param name="text">The statement that created the stream or table.</param>
     public Source ToSource(string text) =>
         new(Name, IsTable, Topic, [.. Keys.Select(ToColumn)], [.. Values.Select(ToColumn)])
         {
@@ -293,8 +298,8 @@ internal sealed record SavedSource(
             Text = text,
         };
 
-    /// <summary>Reads a type as SQL writes it.</summary>
-    /// <param name="named">Other types, by name.</param>
+    /// <summary>Parses a type in SQL syntax.</summary>
+    /// <param name="named">Additional type names that the text may use.</param>
     public static SqlType ParseType(string text, IReadOnlyDictionary<string, SqlType>? named = null) =>
         ((CreateType)Parser.Parse($"CREATE TYPE t AS {text};", named ?? NoTypes)[0]).Type;
 

@@ -8,13 +8,13 @@ using Milena.Sql.Views;
 
 namespace Milena.Sql.Server.Commands;
 
-/// <summary>A query for the view planner in a <see cref="SavedPlan"/>.</summary>
-/// <param name="Version">As <see cref="SavedView.CurrentVersion"/>.</param>
-/// <param name="Statement">The whole statement. Its record has <see cref="Command.PlaceholderFor"/> instead.</param>
-/// <param name="Dialect">postgres or ksql.</param>
-/// <param name="ExactTypes">
-/// The types of all columns in PostgreSQL's dialect; null if they are those of the records.
+/// <summary>The part of a <see cref="SavedPlan"/> that describes a query run by the view planner.</summary>
+/// <param name="Version">The <see cref="SavedView.CurrentVersion"/> of the planner that created the view.</param>
+/// <param name="Statement">
+/// The full statement. The command record itself holds only a placeholder; see <see cref="Command.PlaceholderFor"/>.
 /// </param>
+/// <param name="Dialect">postgres or ksql.</param>
+/// <param name="ExactTypes">The PostgreSQL types of all columns; null if they are the same as the record types.</param>
 internal sealed record SavedViewQuery(
     int Version,
     string Statement,
@@ -47,8 +47,8 @@ internal sealed record SavedViewQuery(
         sink.Exact?.Keys.Concat(sink.Exact.Values).Select(column => FormatType(column.Type)).ToList(),
         view.TopicId);
 
-    /// <param name="query">What the plan has in common with those of other queries.</param>
-    /// <exception cref="LaterVersionException">A later planner has made it.</exception>
+    /// <param name="query">The change built from the plan members that all kinds of query share.</param>
+    /// <exception cref="LaterVersionException">A newer version of the view planner created the view.</exception>
     public AddQuery ToChange(AddQuery query)
     {
         if (Version > SavedView.CurrentVersion)
@@ -85,7 +85,7 @@ internal sealed record SavedViewQuery(
         return new ExactColumns(columns[..sink.Keys.Count], columns[sink.Keys.Count..], PostgresViews.Instance);
     }
 
-    /// <summary>As ksqlDB's dialect writes types, with PostgreSQL's own in back-ticks.</summary>
+    /// <summary>Formats a type in ksqlDB syntax. PostgreSQL-only types are written as names in backticks.</summary>
     private static string FormatType(SqlType type) => type switch
     {
         ArrayType array => $"ARRAY<{FormatType(array.Item)}>",

@@ -15,7 +15,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>No request is held for longer than this, whatever the statement says.</summary>
+    /// <summary>Caps the timeout that a statement specifies.</summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromHours(1);
 
     public async Task<Entity> AssertAsync(
@@ -100,7 +100,7 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             }
             catch (RegistryException e) when (IsNotFound(e))
             {
-                // A version that was deleted leaves a gap.
+                // This version was deleted. Continue with older versions.
             }
         }
 

@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Asks a cluster for its topics.</summary>
+/// <summary>Reads topic metadata and offsets through the admin client.</summary>
 internal sealed class ClusterTopics(MilenaClient client) : ITopicView
 {
     public async Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation)
@@ -43,8 +43,8 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
             .Select(group => group.Id)
             .ToList();
         var described = await client.Admin.DescribeGroupsAsync(groups, cancellation: cancellation);
-        // Groups that have ended since they were listed have no consumers. One consumer counts for each of its
-        // partitions, as in ksqlDB.
+        // Skip groups that disappeared after they were listed. As in ksqlDB, a consumer is counted once per assigned
+        // partition.
         var assignments =
             from groupId in groups
             where !described.Errors.ContainsKey(groupId)

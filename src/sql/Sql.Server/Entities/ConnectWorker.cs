@@ -19,8 +19,8 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
     private readonly Uri _address;
 
     /// <param name="address">
-    /// For example <c>http://127.0.0.1:8083</c>. A path in it is put before the API's paths. A user and password in it
-    /// are sent as basic authentication.
+    /// The worker's base URL, such as <c>http://127.0.0.1:8083</c>. If the URL has a path, it prefixes every API path.
+    /// If it has a user name and password, they are sent with basic authentication.
     /// </param>
     /// <param name="timeout">
     /// Null for 5 seconds, which is the default of <c>ksql.connect.request.timeout.ms</c>.
@@ -30,7 +30,7 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
     /// </param>
     public ConnectWorker(Uri address, TimeSpan? timeout = null, HttpMessageHandler? handler = null)
     {
-        // A worker that listens on all addresses is reached on this machine.
+        // A wildcard listen address cannot be a destination, so use the loopback address.
         var host = address.Host is "0.0.0.0" or "[::]" ? "127.0.0.1" : address.Host;
         var withoutLogin = new UriBuilder(address) { UserName = "", Password = "", Host = host }.Uri;
         _address = new Uri(withoutLogin.AbsoluteUri.TrimEnd('/') + "/");
@@ -151,7 +151,7 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
         }
         catch (JsonException)
         {
-            // A proxy may respond in another format. The status is then enough.
+            // A proxy may respond with something other than JSON. The caller then reports only the status.
             return null;
         }
     }

@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>The warnings are written before the list, as in <see cref="ConnectorPluginList"/>.</summary>
+/// <summary>
+/// The response to SHOW CONNECTORS. Property order 101 places the list after the warnings, as in
+/// <see cref="ConnectorPluginList"/>.
+/// </summary>
 internal sealed record ConnectorList(
     string StatementText, [property: JsonPropertyOrder(101)] IReadOnlyList<ConnectorEntity> Connectors)
     : Entity(StatementText);
@@ -33,7 +36,7 @@ internal sealed record CreatedConnector(string StatementText, ConnectorInfo Info
 
 internal sealed record DroppedConnector(string StatementText, string ConnectorName) : Entity(StatementText);
 
-/// <param name="Sources">The streams and tables on its topics.</param>
+/// <param name="Sources">The streams and tables on the connector's topics.</param>
 internal sealed record ConnectorDescription(
     string StatementText,
     string ConnectorClass,
@@ -46,7 +49,7 @@ internal sealed record ConnectorDescription(
 internal sealed record ConnectorInfo(
     string Name, IReadOnlyDictionary<string, string> Config, IReadOnlyList<ConnectorTask> Tasks, string? Type)
 {
-    /// <summary>Milena's worker sends them. They become the statement's warnings.</summary>
+    /// <summary>Warnings from a Milena worker, which are passed on as the statement's warnings.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]
     public IReadOnlyList<Warning>? Warnings { get; set; }
 }
@@ -58,12 +61,12 @@ internal sealed record ConnectorStatus(
     string Name, WorkState Connector, IReadOnlyList<TaskWorkState> Tasks, string? Type);
 
 /// <param name="State">RUNNING, PAUSED, FAILED and so on.</param>
-/// <param name="Trace">Why it failed.</param>
+/// <param name="Trace">The cause of a failure; null if there is none.</param>
 internal sealed record WorkState(
     string State, [property: JsonPropertyName("worker_id")] string WorkerId,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Trace)
 {
-    /// <summary>Why Milena's worker cannot confirm the state.</summary>
+    /// <summary>The reason why a Milena worker cannot confirm the reported state; null otherwise.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Unconfirmed { get; init; }
 }

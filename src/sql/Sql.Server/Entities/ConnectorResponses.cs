@@ -25,13 +25,13 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
                 $"The connector {create.Name} needs the property '{ClassSetting}'. SHOW CONNECTOR PLUGINS lists what there is.");
         }
 
-        // Names that differ in upper and lower case only would be hard to tell apart in statements.
+        // Compare case-insensitively, because names that differ only in case would be hard to tell apart in statements.
         var existingNames =
             await CallWorkerAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation));
         if (existingNames.Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
         {
-            // ksqlDB's Java client knows this warning by "already exists", and that of DROP CONNECTOR IF EXISTS by "not
-            // exist".
+            // Keep the wording. ksqlDB's Java client looks for "already exists" here, and for "not exist" in the
+            // warning of DROP CONNECTOR IF EXISTS.
             var message = $"Connector {create.Name} already exists";
             if (!create.IfNotExists)
             {
@@ -99,7 +99,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
                 warnings.Add(new Warning($"Could not describe connector {name}: {e.Message}"));
                 if (show.IsSource is null)
                 {
-                    connectors.Add(new ConnectorEntity(name, "unknown", null, null));
+                    connectors.Add(new ConnectorEntity(name, "unknown", ClassName: null, State: null));
                 }
             }
         }

@@ -7,7 +7,7 @@ namespace Milena.Sql.Server.Entities;
 /// <summary>
 /// The response to one statement. Members have ksqlDB's names and order, which its clients depend on.
 /// </summary>
-/// <param name="StatementText">With its semicolon.</param>
+/// <param name="StatementText">The statement's text, including the final semicolon.</param>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "@type")]
 [JsonDerivedType(typeof(AssertedSchema), "assert_schema")]
 [JsonDerivedType(typeof(AssertedTopic), "assert_topic")]

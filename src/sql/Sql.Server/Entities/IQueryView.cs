@@ -3,7 +3,7 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>What nodes know of the queries that they run.</summary>
+/// <summary>Provides the runtime status of queries across all nodes.</summary>
 internal interface IQueryView
 {
     /// <summary>The push queries that clients are reading now. Their sinks are not in the catalog.</summary>
@@ -16,11 +16,12 @@ internal interface IQueryView
     QueryStatus? StatusOf(string query);
 
     /// <summary>
-    /// What the queries on each node that responds have read from topics and written to them, by topic.
+    /// Collects, from every reachable node, the counts of records that its queries have read and written, grouped by
+    /// topic.
     /// </summary>
     Task<ILookup<string, HostStatistic>> CountRecordsAsync(CancellationToken cancellation);
 
-    /// <summary>The tasks of a query that nodes had at the last <see cref="RefreshAsync"/>.</summary>
+    /// <summary>Returns the query's tasks, as assigned to nodes at the last <see cref="RefreshAsync"/>.</summary>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
     Task<IReadOnlyList<TaskMetadata>> TasksOfAsync(string query, CancellationToken cancellation);
 }
@@ -28,7 +29,7 @@ internal interface IQueryView
 /// <param name="ByNode">RUNNING, ERROR, PAUSED or UNRESPONSIVE, by the address of each node.</param>
 /// <param name="Group">The consumer group whose members share the work.</param>
 /// <param name="Errors">The most recent errors.</param>
-/// <param name="Dropped">Of all nodes that respond; null for a paused query.</param>
+/// <param name="Dropped">The records dropped on all reachable nodes; null for a paused query.</param>
 internal sealed record QueryStatus(
     IReadOnlyDictionary<string, string> ByNode,
     string Group,

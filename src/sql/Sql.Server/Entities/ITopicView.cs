@@ -12,7 +12,7 @@ internal interface ITopicView
     Task<IReadOnlyDictionary<string, TopicView>> FindAsync(
         IReadOnlyCollection<string> topics, CancellationToken cancellation);
 
-    /// <summary>How many consumers and groups read each topic. Topics without any are left out.</summary>
+    /// <summary>Counts the consumers and groups that read each topic. Topics without consumers are omitted.</summary>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
     Task<IReadOnlyDictionary<string, (int Consumers, int Groups)>> CountReadersAsync(CancellationToken cancellation);
 

@@ -14,8 +14,8 @@ internal sealed record PrintableFormat(
     string Name, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<string?>> Print)
 {
     /// <summary>
-    /// Window times are assumed to be before the year 2500. The last bytes of a string decode to a later time, so a
-    /// string is not mistaken for a windowed key.
+    /// The start of the year 2500, the latest plausible window time. The last eight bytes of a text key decode to a
+    /// later time, so this limit keeps text from being mistaken for a windowed key.
     /// </summary>
     private const long MaxWindowTimeMs = 16_725_225_600_000;
 
@@ -75,6 +75,9 @@ internal sealed record PrintableFormat(
     private static PrintableFormat CreateRegistryFormat(string name, SchemaFormat format, ISchemaRegistry registry) =>
         new(name, new PrintableSchemas(registry, format).PrintAsync);
 
+    /// <summary>
+    /// A key with a session window: the key's bytes, then the window's end and start as 64-bit integers.
+    /// </summary>
     private static PrintableFormat WithSessionWindow(PrintableFormat format) =>
         new($"SESSION({format.Name})", async (data, cancellation) =>
         {
