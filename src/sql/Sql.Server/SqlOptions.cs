@@ -6,8 +6,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server;
 
 /// <summary>
-/// How a node runs SQL. Names in parentheses are those of ksqlDB's settings, whose defaults these are unless the text
-/// says otherwise.
+/// The SQL options of a node. Each option names the corresponding ksqlDB setting in parentheses and, unless noted
+/// otherwise, has ksqlDB's default.
 /// </summary>
 public sealed record SqlOptions
 {
@@ -61,15 +61,15 @@ public sealed record SqlOptions
     public int MaxReaders { get; init; } = 100;
 
     /// <summary>
-    /// The bytes of decoded columns that are kept for later pull queries (<c>ksql.query.pull.cache.max.bytes</c>, which
-    /// ksqlDB lacks). Null for an eighth of the services' memory; 0 for no cache.
+    /// The size of the cache of decoded columns for pull queries (<c>ksql.query.pull.cache.max.bytes</c>, a Milena
+    /// extension). Null means one eighth of the services' memory budget, and 0 disables the cache.
     /// </summary>
     public long? MaxColumnCacheBytes { get; init; }
 
-    /// <summary>The worker of Kafka Connect that statements about connectors go to (<c>ksql.connect.url</c>).</summary>
+    /// <summary>The Kafka Connect worker that handles connector statements (<c>ksql.connect.url</c>).</summary>
     public Uri ConnectUrl { get; init; } = new("http://localhost:8083");
 
-    /// <summary>How long such a statement waits for the worker (<c>ksql.connect.request.timeout.ms</c>).</summary>
+    /// <summary>The timeout for requests to the Connect worker (<c>ksql.connect.request.timeout.ms</c>).</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -105,21 +105,25 @@ public sealed record SqlOptions
     /// <summary>Whether user-defined functions are loaded (<c>ksql.udfs.enabled</c>).</summary>
     public bool HasExtensions { get; init; } = true;
 
-    /// <summary>All settings by ksqlDB's names, for statements that come without settings of their own.</summary>
+    /// <summary>The server's settings, by their ksqlDB names. They are the defaults for every statement.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// The number with which the ids of new queries end, in a cluster that has or had a mirror; otherwise null.
+    /// Returns the number that is appended to new query IDs to keep them unique across mirrored clusters; null if the
+    /// cluster has never had a mirror.
     /// </summary>
     public Func<int?> IdentitySlot { get; init; } = () => null;
 
     /// <summary>
-    /// Registers a quick callback for each change of a topic's settings. It gets the topic, or null for a change of the
-    /// brokers' defaults.
+    /// Registers a callback for changes to topic settings. The callback receives the topic's name, or null if the
+    /// broker defaults changed, and must return quickly.
     /// </summary>
     public Action<Action<string?>> ObserveTopicSettings { get; init; } = _ => { };
 
-    /// <summary>Says why the cluster cannot confirm now which members a group has; null if it can.</summary>
+    /// <summary>
+    /// Given a consumer group, returns the reason why the cluster currently cannot report its members; null if there is
+    /// no problem.
+    /// </summary>
     public Func<string, string?> FindCoordinatorProblem { get; init; } = _ => null;
 
     /// <summary>
@@ -134,7 +138,7 @@ public sealed record SqlOptions
     /// <summary>How long a request to another node may take. A slower node counts as unresponsive.</summary>
     internal TimeSpan NodeRequestTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Null if <see cref="Settings"/> ask for no processing log.</summary>
+    /// <summary>Reads the processing log options; null if <see cref="Settings"/> does not enable the log.</summary>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     internal ProcessingLogOptions? ReadProcessingLog() => ProcessingLogOptions.Of(Settings, ServiceId);
 
@@ -143,9 +147,9 @@ public sealed record SqlOptions
 
     /// <summary>The consumer group of a persistent query.</summary>
     /// <remarks>
-    /// The name is the same as in ksqlDB, so that a query that was taken over continues at its committed offsets. If
-    /// such a query has state, it starts over in another group: ksqlDB's state has a different encoding, and would be
-    /// missing.
+    /// The name matches ksqlDB's, so that a query taken over from ksqlDB continues from its committed offsets. A
+    /// stateful query cannot continue, because ksqlDB encodes state differently. It gets a separate group with the
+    /// suffix <c>_anew</c> and rebuilds its state.
     /// </remarks>
     internal string GroupOf(Plan plan)
     {
@@ -162,7 +166,7 @@ public sealed record SqlOptions
     public static string? CheckKey(string name) => KnownSettings.Server.Check(name);
 
     /// <param name="settings">
-    /// By ksqlDB's names. Those that begin with <c>ksql.streams.</c> are those of Kafka Streams.
+    /// The settings, by their ksqlDB names. Kafka Streams settings have the prefix <c>ksql.streams.</c>.
     /// </param>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     public static SqlOptions Of(IReadOnlyDictionary<string, string> settings)
@@ -247,7 +251,7 @@ public sealed record SqlOptions
         }
     }
 
-    /// <summary>Secrets, and the addresses of other services, which only this node needs.</summary>
+    /// <summary>Whether a setting is a secret or the address of another service, which only this node needs.</summary>
     private static bool IsPrivateToNode(string name, string value) => Redactor.IsSecret(name, value)
         || name.EndsWith("connect.url", StringComparison.OrdinalIgnoreCase)
         || name.EndsWith("registry.url", StringComparison.OrdinalIgnoreCase);

@@ -11,8 +11,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server;
 
 /// <summary>
-/// Runs SQL on any Kafka-compatible cluster, with the HTTP interface of ksqlDB. Servers of one service id share the
-/// work.
+/// Runs SQL against any Kafka-compatible cluster and exposes ksqlDB's HTTP API. Servers with the same service ID share
+/// the work.
 /// </summary>
 public sealed class SqlServer : IAsyncDisposable
 {
@@ -38,7 +38,8 @@ public sealed class SqlServer : IAsyncDisposable
     internal HttpSecurity? Security { get; }
 
     /// <summary>
-    /// Binds the address. Requests are refused until <see cref="Open"/> was called and the statements are read.
+    /// Starts listening on the address. Requests are rejected until <see cref="Open"/> has been called and the stored
+    /// statements have been replayed.
     /// </summary>
     /// <exception cref="IOException">The address cannot be listened on.</exception>
     public static async Task<SqlServer> BindAsync(
@@ -77,8 +78,8 @@ public sealed class SqlServer : IAsyncDisposable
     internal void AddListener(IAsyncDisposable listener) => _listeners.Add(listener);
 
     /// <summary>
-    /// Closes the client's connections at once, as a kill of the process would. <see cref="DisposeAsync"/> then commits
-    /// nothing, and does not wait for the cluster.
+    /// Closes the connections to the cluster immediately, as if the process had been killed. A later
+    /// <see cref="DisposeAsync"/> commits nothing and does not wait for the cluster.
     /// </summary>
     public async Task AbortAsync()
     {

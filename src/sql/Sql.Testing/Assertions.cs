@@ -45,8 +45,8 @@ internal sealed class Assertions(TestHost host)
 
         if (source.IsMaintained)
         {
-            // A view may write numbers in other forms than INSERT does, and a table without key columns has opaque
-            // keys.
+            // Normalize a view's record before comparing bytes. A view may format numbers differently from INSERT, and
+            // a view without key columns has internal keys, which are ignored.
             key = source.Keys.Count == 0 ? null : Reserialize(key, source.CreateKeyFormat());
             record = record with { Value = Reserialize(record.Value, source.CreateValueFormat()) };
         }

@@ -4,7 +4,7 @@ using Milena.Sql.Formats;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>Writes the response to one case.</summary>
+/// <summary>Writes the result of one test case as JSON.</summary>
 internal sealed class CaseResultWriter(Utf8JsonWriter writer, Engine? engine, TestHost host)
 {
     public void Write((int? Statement, string Message)? error, IReadOnlyList<string> requests)

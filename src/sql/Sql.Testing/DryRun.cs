@@ -2,11 +2,12 @@ using Milena.Sql.Execution;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>Tries statements without a broker, to find their mistakes before a server runs any of them.</summary>
+/// <summary>Validates statements without a broker, to find errors before a server runs any of them.</summary>
 public static class DryRun
 {
     /// <summary>
-    /// Runs the statements in order, on empty topics and an empty registry. One that fails does not stop the others.
+    /// Runs the statements in order against empty topics and an empty schema registry. A failed statement does not stop
+    /// later ones.
     /// </summary>
     /// <param name="topics">The topics that exist, with their numbers of partitions.</param>
     /// <returns>For each statement its error, or null.</returns>

@@ -123,8 +123,8 @@ public static class SqlTests
     }
 
     /// <summary>
-    /// Whether the statements or records of a case can cause this exception. Any other exception is a bug in this
-    /// program, and ends it.
+    /// Whether a test case's statements or records can cause this exception. Any other exception indicates a bug and is
+    /// left unhandled.
     /// </summary>
     internal static bool IsCausedByTestCase(Exception e) =>
         e is SqlException or Streams.StreamsException or FormatException or ArithmeticException or ArgumentException

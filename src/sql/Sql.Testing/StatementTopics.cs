@@ -3,15 +3,19 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>Says in which topics statements keep their streams and tables, without running them.</summary>
+/// <summary>
+/// Determines the topics of the streams and tables that statements create, without running the statements.
+/// </summary>
 public static class StatementTopics
 {
     /// <summary>
-    /// Needs neither topics, schemas nor functions, so it also works for statements that <see cref="DryRun"/> cannot
-    /// run.
+    /// Finds the topic for each statement. No topics, schemas or functions have to exist, so this also works for
+    /// statements that <see cref="DryRun"/> cannot run.
     /// </summary>
     /// <param name="settings">The server's settings.</param>
-    /// <param name="statements">In order, so that types and <c>SET</c> apply to the later ones.</param>
+    /// <param name="statements">
+    /// The statements in execution order. CREATE TYPE and SET affect the statements that follow them.
+    /// </param>
     /// <returns>
     /// For each statement the topic of the stream or table that it creates; null if it creates none, or cannot be
     /// parsed.

@@ -16,7 +16,9 @@ internal sealed record TestRecord(
     IReadOnlyList<KeyValuePair<string, byte[]?>> Headers,
     bool IsInput);
 
-/// <summary>Topics in memory, and queries that process each record completely before the next.</summary>
+/// <summary>
+/// An in-memory host for tests. Queries run synchronously and process each record completely before the next.
+/// </summary>
 internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 {
     private readonly Dictionary<string, int> _topics = [];
@@ -36,7 +38,7 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     /// </summary>
     public IEnumerable<KeyValuePair<string, int>> Topics => _topics.Concat(ListInternalTopics());
 
-    /// <summary>All that was written, in order.</summary>
+    /// <summary>All records written to any topic, in order.</summary>
     public IReadOnlyList<TestRecord> Records => _records;
 
     /// <summary>An engine on this host, with both dialects.</summary>

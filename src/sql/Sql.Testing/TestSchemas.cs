@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Testing;
 
-/// <summary>A schema registry in memory, which takes every valid schema: compatibility is not checked.</summary>
+/// <summary>An in-memory schema registry that accepts any valid schema without checking compatibility.</summary>
 internal sealed class TestSchemas : ISchemaRegistry
 {
     private const int UnknownSubject = 40401;
@@ -10,7 +10,9 @@ internal sealed class TestSchemas : ISchemaRegistry
 
     private readonly List<RegisteredSchema> _versions = [];
 
-    /// <param name="id">Null for the id of the same schema under another subject, or else the next free id.</param>
+    /// <param name="id">
+    /// The schema ID. If null, the ID of an identical schema is reused, or else the next free ID is assigned.
+    /// </param>
     /// <exception cref="InvalidSchemaException">The text is not a valid schema of that format.</exception>
     public RegisteredSchema Add(
         string subject,

@@ -53,7 +53,7 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         }
         catch (Exception e) when (e is RegistryException or FormatException)
         {
-            // The bytes only look like a schema id, or the schema has no equivalent SQL types.
+            // Either the first bytes merely resemble a schema ID, or the schema cannot be mapped to SQL types.
             return null;
         }
     }
@@ -130,7 +130,10 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         text.Append(close);
     }
 
-    /// <summary>Protobuf's text format in one line, which leaves out what is 0 or empty.</summary>
+    /// <summary>
+    /// Appends a message in Protobuf's text format, on one line. Fields with default values (zero, false, empty) are
+    /// omitted.
+    /// </summary>
     private static void AppendMessage(StringBuilder text, object?[] values, StructType type)
     {
         for (var i = 0; i < type.Fields.Count; i++)

@@ -9,7 +9,7 @@ internal static class PropertyResponses
     private const string QueryLevel = "QUERY";
 
     /// <summary>
-    /// The settings that have an effect here, with their defaults. A session can change those at the level QUERY.
+    /// The supported settings, with their defaults and levels. A session can change only the settings at level QUERY.
     /// </summary>
     private static readonly Dictionary<string, (string? Default, string Level)> KnownProperties = new(
         StringComparer.OrdinalIgnoreCase)

@@ -18,7 +18,7 @@ internal sealed record RunningQuery(
     string QueryType,
     string State)
 {
-    /// <summary>Not a member of ksqlDB's. Absent while the query has dropped nothing.</summary>
+    /// <summary>An extension to ksqlDB's response. It is omitted until the query has dropped a record.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DropReport? DroppedRecords { get; init; }
 
@@ -27,11 +27,13 @@ internal sealed record RunningQuery(
 }
 
 /// <summary>
-/// Why a query or connector whose state is RUNNING is not healthy. ksqlDB has no such member, and its clients know no
-/// other state.
+/// Explains why a query or connector in the state RUNNING is unhealthy. This is a separate, Milena-specific member,
+/// because ksqlDB clients do not recognize additional states.
 /// </summary>
 /// <param name="State">RETRYING, STALLED or UNKNOWN.</param>
-/// <param name="Reason">A sentence. It names no topic, because the user may lack the right to see it.</param>
+/// <param name="Reason">
+/// A sentence for the user. It never names a topic, because the user may not be authorized to see that topic.
+/// </param>
 internal sealed record WorkHealth(string State, string Reason)
 {
     public static WorkHealth Leaderless { get; } =
@@ -40,7 +42,7 @@ internal sealed record WorkHealth(string State, string Reason)
     public static WorkHealth Stalled { get; } =
         new("STALLED", "The query has records to read, and has committed none of them for minutes.");
 
-    /// <returns>Null without a reason.</returns>
+    /// <returns>Null if <paramref name="reason"/> is null.</returns>
     public static WorkHealth? Unknown(string? reason) => reason is null ? null : new("UNKNOWN", reason);
 }
 
@@ -50,7 +52,7 @@ internal sealed record QueryDescriptionEntity(string StatementText, QueryDescrip
 internal sealed record QueryDescriptionList(string StatementText, IReadOnlyList<QueryDescription> QueryDescriptions)
     : Entity(StatementText);
 
-/// <param name="KsqlHostQueryStatus">By node; empty for a query that does not run.</param>
+/// <param name="KsqlHostQueryStatus">The query's status on each node; empty if the query is not running.</param>
 /// <param name="State">Null for a query that does not run.</param>
 internal sealed record QueryDescription(
     string Id,
@@ -69,7 +71,7 @@ internal sealed record QueryDescription(
     string ConsumerGroupId,
     string? State)
 {
-    /// <summary>Not a member of ksqlDB's. Absent while the query has dropped nothing.</summary>
+    /// <summary>An extension to ksqlDB's response. It is omitted until the query has dropped a record.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DropReport? DroppedRecords { get; init; }
 

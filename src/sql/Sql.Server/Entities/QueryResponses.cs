@@ -16,7 +16,7 @@ internal sealed class QueryResponses(IQueryView queries)
     private const string RunningState = "RUNNING";
     private const string Persistent = "PERSISTENT";
 
-    /// <param name="status">Null for a query that runs nowhere.</param>
+    /// <param name="status">Null if no node runs the query.</param>
     public static RunningQuery ToRunningQuery(Plan query, QueryStatus? status, bool isPersistent)
     {
         string[] sinks = isPersistent ? [query.Sink.Name] : [];
@@ -178,7 +178,10 @@ internal sealed class QueryResponses(IQueryView queries)
             ConsumerGroupId: "",
             State: null);
 
-    /// <summary>A user's view of a plan lacks the statement, and the sources that the user may not see.</summary>
+    /// <summary>
+    /// Whether the plan was redacted because the user may not see all of its sources. A redacted plan has no statement
+    /// text and, unless it is a view, is recognized by having fewer sources than its FROM and JOIN clauses need.
+    /// </summary>
     private static bool HasHiddenSources(Plan query) =>
         query.Text.Length == 0 && (query.View is not null || query.Sources.Count <= query.Query.Joins.Count);
 
@@ -198,7 +201,7 @@ internal sealed class QueryResponses(IQueryView queries)
     }
 
     /// <summary>
-    /// If the cluster does not respond, the descriptions lack only their tasks, and a warning is added.
+    /// Adds task metadata to the descriptions. If the cluster does not respond, returns them unchanged with a warning.
     /// </summary>
     private async Task<(IReadOnlyList<QueryDescription> Descriptions, IReadOnlyList<Warning> Warnings)> AddTasksAsync(
         IReadOnlyList<QueryDescription> described, CancellationToken cancellation)

@@ -76,6 +76,7 @@ internal sealed class RecordPrinter
         return timestamp.UtcDateTime.ToString("yyyy'/'MM'/'dd HH':'mm':'ss'.'fff 'Z'", CultureInfo.InvariantCulture);
     }
 
+    /// <summary>Tracks the formats that match all keys, or all values, seen so far.</summary>
     private sealed class Guess(IEnumerable<PrintableFormat> formats)
     {
         private readonly List<PrintableFormat> _candidates = [.. formats];
@@ -110,6 +111,8 @@ internal sealed class RecordPrinter
             }
 
             _hasData = true;
+
+            // Skip the last candidate, which matches any bytes.
             for (var i = _candidates.Count - 2; i >= 0; i--)
             {
                 if (await _candidates[i].Print(data, cancellation) is null)

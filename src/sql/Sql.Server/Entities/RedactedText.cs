@@ -3,9 +3,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>
-/// The text of a statement as responses, errors and logs show it: without the values that may be secret.
-/// </summary>
+/// <summary>Formats a statement for responses, errors and logs, with potentially secret values masked.</summary>
 internal static class RedactedText
 {
     public static string Of(Statement statement) => statement switch

@@ -26,7 +26,9 @@ internal sealed record SourceDescriptionList(string StatementText, IReadOnlyList
 /// <param name="ReadQueries">The queries that read from the source.</param>
 /// <param name="WriteQueries">The queries that write to the source.</param>
 /// <param name="Timestamp">The column that holds the row time; empty if the record's timestamp is used.</param>
-/// <param name="Partitions">0 if the topic no longer exists, and so is <paramref name="Replication"/>.</param>
+/// <param name="Partitions">
+/// The number of partitions. This and <paramref name="Replication"/> are 0 if the topic no longer exists.
+/// </param>
 /// <param name="SourceConstraints">
 /// The streams and tables that are derived from this one, and must be dropped before it.
 /// </param>
@@ -56,7 +58,7 @@ internal sealed record SourceDescription(
 /// <param name="Timestamp">When the last record was counted, in UTC milliseconds since 1970.</param>
 internal sealed record HostStatistic(string Name, string Host, double Value, long Timestamp)
 {
-    /// <summary>The beginning of the names that count errors.</summary>
+    /// <summary>The name prefix of the metrics that count errors.</summary>
     public const string Failed = "consumer-failed-messages";
 }
 
@@ -68,8 +70,8 @@ internal sealed record TopicOffsets(string KafkaTopic, IReadOnlyList<PartitionOf
 /// <param name="ConsumerOffset">0 if the query has not committed an offset yet.</param>
 internal sealed record PartitionOffsets(int Partition, long LogStartOffset, long LogEndOffset, long ConsumerOffset);
 
-/// <param name="HeaderKey">The header that the column shows; null for others.</param>
-/// <param name="Type">KEY or HEADER; null for others.</param>
+/// <param name="HeaderKey">The record header that the column is read from, if any.</param>
+/// <param name="Type">KEY or HEADER; null for a value column.</param>
 internal sealed record FieldInfo(
     string Name,
     SchemaInfo Schema,
@@ -97,10 +99,10 @@ internal sealed record SchemaInfo(
         Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyDictionary<string, int>? Parameters = null)
 {
     /// <summary>
-    /// Describes a type. Types of old streams and of clients' queries may be nested too deeply for a response; the
-    /// excess is shown as a STRUCT without fields.
+    /// Describes a type. An older stream or an ad hoc query may have a type that is nested more deeply than a response
+    /// allows; the part beyond the limit is shown as an empty STRUCT.
     /// </summary>
-    /// <param name="capacity">The levels of JSON that are left.</param>
+    /// <param name="capacity">The number of JSON nesting levels still available.</param>
     public static SchemaInfo Of(SqlType type, int capacity = Nesting.MaxDepth) => type switch
     {
         _ when IsNestedTooDeeply(type, capacity) => new SchemaInfo("STRUCT", []),

@@ -67,7 +67,8 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
             .OrderBy(source => source.Name, StringComparer.Ordinal);
 
     /// <summary>
-    /// The sums of all nodes as one line, with the time of the last record; empty if nothing was counted.
+    /// Sums each metric over all nodes and formats the totals on one line, followed by the time of the last record.
+    /// Returns an empty string if there are no metrics.
     /// </summary>
     private static string FormatTotals(IEnumerable<HostStatistic> counts, string timeLabel)
     {
@@ -94,8 +95,8 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
     }
 
     /// <summary>
-    /// If the cluster does not respond, the descriptions lack only the topic details, counts and offsets, and a warning
-    /// is added.
+    /// Describes the sources. If the cluster does not respond, topic details, counts and offsets are omitted and a
+    /// warning is added.
     /// </summary>
     private async Task<(IReadOnlyList<SourceDescription> Descriptions, IReadOnlyList<Warning> Warnings)> DescribeAsync(
         IReadOnlyList<Source> sources, bool isExtended, Catalog catalog, CancellationToken cancellation)
@@ -113,6 +114,7 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
                 var writers = catalog.Queries.Where(query => sources.Any(source => source.Name == query.Sink.Name));
                 foreach (var query in writers)
                 {
+                    // Fetch offsets only for healthy queries; Health is null unless there is a problem.
                     if (queries.StatusOf(query.Id) is { Health: null } status)
                     {
                         var topicOffsets = await topics.OffsetsOfAsync(status.Group, cancellation);
@@ -122,7 +124,8 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
             }
             else if (catalog.Queries.Count > 0)
             {
-                // A description includes the states of queries. In the other branch, counting refreshes them.
+                // Refresh the query states, which descriptions include. In the extended case, CountRecordsAsync does
+                // this.
                 await queries.RefreshAsync(cancellation);
             }
         }

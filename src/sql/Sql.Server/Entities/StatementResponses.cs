@@ -5,9 +5,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>What a session has set for its statements.</summary>
-/// <param name="Settings">By name.</param>
-/// <param name="Variables">Values by name.</param>
+/// <summary>The settings (SET) and variables (DEFINE) of a client session, keyed by name.</summary>
 internal sealed record Session(Dictionary<string, string> Settings, Dictionary<string, string> Variables);
 
 /// <summary>
@@ -32,11 +30,11 @@ internal sealed class StatementResponses(
 
     /// <param name="catalog">The catalog at the time of the statement.</param>
     /// <param name="settings">The server's settings, including those of ALTER SYSTEM.</param>
-    /// <param name="session">SET, UNSET, DEFINE and UNDEFINE change it.</param>
+    /// <param name="session">The client's session, which SET, UNSET, DEFINE and UNDEFINE modify.</param>
     /// <returns>Null for statements that have no response.</returns>
     /// <exception cref="SqlException">The statement is invalid.</exception>
     /// <exception cref="RejectedException">
-    /// The connectors' worker refuses it or does not respond, or an ASSERT does not hold.
+    /// The Connect worker rejects the request or does not respond, or an ASSERT fails.
     /// </exception>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
     public async Task<Entity?> RespondAsync(

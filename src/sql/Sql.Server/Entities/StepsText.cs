@@ -4,10 +4,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Entities;
 
-/// <summary>Writes the steps of a query as a tree, the last one first, as ksqlDB shows its execution plans.</summary>
+/// <summary>Formats a query's execution plan as ksqlDB does: as a tree from the sink down to the sources.</summary>
 internal static class StepsText
 {
-    /// <param name="sink">Has an empty name if the results go to a client.</param>
+    /// <param name="sink">The query's output. Its name is empty if the results go to a client.</param>
     public static string Of(Query query, IReadOnlyList<Source> sources, Source sink)
     {
         var text = new StringBuilder();

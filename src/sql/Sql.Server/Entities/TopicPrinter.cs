@@ -36,7 +36,7 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         return FormatLinesAsync(print, ConsumeBatchesAsync(startOffsets, cancellation), registry, cancellation);
     }
 
-    /// <param name="batches">Records as they come.</param>
+    /// <param name="batches">The batches of records, in the order in which they are consumed.</param>
     internal static async IAsyncEnumerable<string> FormatLinesAsync(
         PrintTopic print, IAsyncEnumerable<IReadOnlyList<PrintedRecord>> batches, ISchemaRegistry? registry,
         [EnumeratorCancellation] CancellationToken cancellation)

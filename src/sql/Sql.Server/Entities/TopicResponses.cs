@@ -36,7 +36,7 @@ internal static class TopicResponses
         return new TopicListExtended(text, entities);
     }
 
-    /// <summary>Matches the topics that lists leave out.</summary>
+    /// <summary>Creates a regex that matches the topics hidden from topic lists.</summary>
     /// <exception cref="SqlException"><c>ksql.hidden.topics</c> is no list of patterns.</exception>
     public static Regex CreateHiddenTopicsPattern(SqlSettings settings)
     {

@@ -4,18 +4,25 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Mirroring;
 
-/// <summary>Keeps a mirrored stateful query from starting in the consumer group that it had at the source.</summary>
+/// <summary>
+/// Prevents a mirrored stateful query from starting in the consumer group that it used on the source cluster.
+/// </summary>
 /// <remarks>
-/// The mirror may have copied the offsets of that group, and never copies the state that belongs to them.
+/// A mirror may copy that group's offsets, but it never copies the query's state. Starting in that group would
+/// therefore skip the records needed to rebuild the state.
 /// </remarks>
 internal static class CopiedQueries
 {
-    /// <summary>Names new groups for the queries that a RESUME starts for the first time.</summary>
+    /// <summary>
+    /// Assigns new consumer groups to the mirrored stateful queries that a RESUME starts for the first time.
+    /// </summary>
     /// <remarks>
-    /// The names are random, because the source may have got the query from another cluster in the same way.
+    /// The suffix is random. A fixed name could already be in use on the source cluster, if the query was mirrored to
+    /// it in the same way.
     /// </remarks>
     /// <exception cref="SqlException">
-    /// It names a view. After RESUME ALL, such a query fails if its topic has rows.
+    /// The statement names the query of a mirrored view. RESUME ALL is not rejected, but the view's query then fails if
+    /// its topic already has rows.
     /// </exception>
     public static PauseOrResume WithNewGroups(PauseOrResume resume, Catalog catalog)
     {
@@ -36,7 +43,9 @@ internal static class CopiedQueries
         $"Its state is not copied, and its rows cannot be continued without it. After the cutover of {query.Sink.Topic}, drop {query.Sink.Name} "
             + "with its topic, and create it again.";
 
-    /// <exception cref="SqlException">The statement replaces such a query, and would start in its group.</exception>
+    /// <exception cref="SqlException">
+    /// The statement replaces a mirrored stateful query that has not started yet, and would inherit its consumer group.
+    /// </exception>
     public static void CheckReplacement(Statement statement, Catalog catalog)
     {
         if (statement is not CreateAs { OrReplace: true } create)

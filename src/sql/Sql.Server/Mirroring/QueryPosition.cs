@@ -5,8 +5,8 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Mirroring;
 
-/// <summary>How far a query of a mirror's source has read.</summary>
-/// <param name="Offsets">For each partition of the topics that it reads.</param>
+/// <summary>The read position of a query on a mirror's source cluster.</summary>
+/// <param name="Offsets">The next offset to read in each input partition.</param>
 /// <param name="IsKnown">
 /// False if the query has records to read and no committed offset at all: its offsets may have expired.
 /// </param>
@@ -44,8 +44,8 @@ internal sealed record QueryPosition(IReadOnlyDictionary<TopicPartition, long> O
                     continue;
                 }
 
-                // Without an offset, the query would begin at this cluster's end, and miss the records since it was
-                // paused.
+                // There is no committed offset, so work out where the query started. Left without an offset, it would
+                // start at the end of the local topic and miss the records written since it was paused.
                 var startsAtCreation = query.Begins is null && QueryOptions.BeginsAtEnd(inputSource, query.Settings);
                 var start = startsAtCreation ? OffsetSpec.At(created) : OffsetSpec.Earliest;
                 startOffsets ??= await source.ListOffsetsAsync(inputSource.Topic, start, cancellation: cancellation);

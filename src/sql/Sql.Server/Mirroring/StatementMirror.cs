@@ -11,30 +11,33 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Mirroring;
 
-/// <summary>What a mirror has not copied or started, and why.</summary>
-/// <param name="NeedsUser">Whether it stays so until a user acts.</param>
+/// <summary>
+/// Reports a statement that a mirror has not copied, or a query that it has not started, with the reason.
+/// </summary>
+/// <param name="NeedsUser">Whether a user must act to resolve the situation.</param>
 public sealed record StatementNote(string Subject, string Text, bool NeedsUser = false);
 
 /// <summary>A topic that a mirror copies.</summary>
-/// <param name="IsWritable">Whether it is switched to this cluster.</param>
+/// <param name="IsWritable">Whether the topic has been cut over to this cluster.</param>
 public sealed record MirroredSqlTopic(bool IsWritable);
 
-/// <summary>
-/// Stores the offsets of a paused query in this cluster, as far as the mirror's rule for positions allows.
-/// </summary>
+/// <summary>Commits a paused query's offsets in this cluster. The mirror may hold some offsets back.</summary>
 /// <param name="group">The query's group in this cluster.</param>
-/// <param name="offsets">Its offsets at the source.</param>
-/// <param name="output">The topic that it writes to.</param>
-/// <returns>Whether the query could continue at the stored offsets, and a sentence if they are held back.</returns>
+/// <param name="offsets">The query's offsets on the source cluster.</param>
+/// <param name="output">The query's output topic.</param>
+/// <returns>
+/// Whether the query can resume from the committed offsets and, if offsets were held back, an explanation for the user.
+/// </returns>
 public delegate Task<(bool IsSet, string? Pending)> QueryOffsetWriter(
     string group, IReadOnlyDictionary<TopicPartition, long> offsets, string output, CancellationToken cancellation);
 
 /// <summary>
-/// Copies the statements of another cluster's command topic into this cluster's, each with its plan. Queries arrive
-/// paused, and are resumed at the source's offsets when their topics are switched. One call at a time; several
-/// instances may work at once.
+/// Copies statements and their plans from another cluster's command topic to this cluster's. Queries are copied in the
+/// paused state. Once a query's output topic is cut over, the query is resumed from the source cluster's offsets.
 /// </summary>
-/// <param name="options">Those of this cluster's SQL servers.</param>
+/// <remarks>An instance is not thread-safe, but several instances may run concurrently.</remarks>
+/// <param name="options">The options of this cluster's SQL servers.</param>
+/// <param name="own">The client for this cluster.</param>
 /// <param name="sourceServiceId">The <c>ksql.service.id</c> of the source's servers.</param>
 public sealed class StatementMirror(
     MilenaClient source,
@@ -44,7 +47,7 @@ public sealed class StatementMirror(
     string sourceServiceId,
     QueryOffsetWriter writeOffsets)
 {
-    /// <summary>Each cluster's servers make this stream by themselves.</summary>
+    /// <summary>This stream is not copied, because each cluster creates its own.</summary>
     private const string ProcessingLog = "KSQL_PROCESSING_LOG";
 
     private const int MaxSubjectLength = 100;
@@ -52,20 +55,26 @@ public sealed class StatementMirror(
     private readonly SqlOptions _sourceOptions = new() { ServiceId = sourceServiceId };
     private readonly Lazy<FunctionCatalog> _functions = new(() => SqlNode.LoadFunctions(options, NullLogger.Instance));
 
-    /// <summary>The source's statements that this cluster's topic lacks.</summary>
+    /// <summary>The source statements that have not been copied to the local command topic yet.</summary>
     private readonly List<(string Origin, Replayed Statement, Effect Effect)> _pending = [];
 
-    /// <summary>By name: why a statement cannot be carried out here.</summary>
+    /// <summary>The errors of statements that cannot be applied on this cluster, by object name.</summary>
     private readonly Dictionary<string, string> _failures = [];
     private readonly Dictionary<string, DateTimeOffset> _creationTimesByQuery = [];
 
-    /// <summary>The names that a mirror has created here.</summary>
+    /// <summary>
+    /// The names of the objects (streams, tables, types, queries) that a mirror created on this cluster.
+    /// </summary>
     private readonly HashSet<string> _mirroredNames = [];
 
-    /// <summary>The names that this cluster has created, changed or started.</summary>
+    /// <summary>
+    /// The names of the objects that were created, changed or started on this cluster. They are no longer mirrored.
+    /// </summary>
     private readonly HashSet<string> _locallyOwnedNames = [];
 
-    /// <summary>By query: its offsets at the source in the last round.</summary>
+    /// <summary>
+    /// The source offsets of each paused query at the previous <see cref="CopyAsync"/> call, by query ID.
+    /// </summary>
     private readonly Dictionary<string, IReadOnlyDictionary<TopicPartition, long>> _previousOffsets = [];
     private StatementReplay? _sourceReplay;
     private StatementReplay? _localReplay;
@@ -89,8 +98,8 @@ public sealed class StatementMirror(
 
             var change = effect.Change switch
             {
-                // Without start offsets, a query is one that was taken over: it continues at its group's offsets, or
-                // computes its state again.
+                // Clearing the start offsets makes the query behave like one taken over from ksqlDB: it continues from
+                // its group's offsets, or rebuilds its state.
                 AddQuery add => add with { IsPaused = true, Begins = null },
                 RemoveSource remove => remove with { DeletesTopic = false, Topic = null },
                 var other => other,
@@ -103,7 +112,7 @@ public sealed class StatementMirror(
         notes.AddRange(
             _failures.Select(
                 failure => new StatementNote(
-                    failure.Key, $"The statement cannot be carried out here. {failure.Value}", true)));
+                    failure.Key, $"The statement cannot be carried out here. {failure.Value}", NeedsUser: true)));
         foreach (var query in localReplay.Catalog.Queries.Where(IsAwaitingHandover))
         {
             var original = sourceReplay.Catalog.Queries.FirstOrDefault(plan => plan.Id == query.Id);
@@ -187,6 +196,8 @@ public sealed class StatementMirror(
         var localTopic = await StateTopics.FindAsync(own.Admin, options.CommandTopic, cancellation)
             ?? throw new SqlException(
                 $"This cluster has no topic {options.CommandTopic}: none of its nodes serves SQL.");
+
+        // Replay from the start on the first call, and whenever either command topic has been recreated.
         if (_sourceReplay?.TopicId != sourceTopic.Id || _localReplay?.TopicId != localTopic.Id)
         {
             _pending.Clear();
@@ -258,8 +269,8 @@ public sealed class StatementMirror(
     }
 
     /// <summary>
-    /// Remembers a failed statement until a later one of its name succeeds or drops it. Keys are like
-    /// <c>stream/`A`/create</c>.
+    /// Records a statement's failure until a later statement on the same object succeeds or drops the object. The
+    /// object's name is taken from the record key, such as <c>stream/`A`/create</c>.
     /// </summary>
     private void UpdateFailures(Replayed statement)
     {
@@ -299,8 +310,8 @@ public sealed class StatementMirror(
     }
 
     /// <summary>Copies the offsets of a paused query, and resumes it if they are final.</summary>
-    /// <param name="original">Null if the source no longer has the query.</param>
-    /// <returns>Null if it is resumed.</returns>
+    /// <param name="original">The same query on the source cluster; null if it no longer exists there.</param>
+    /// <returns>A note that explains why the query stays paused; null if it was resumed.</returns>
     private async Task<StatementNote?> HandOverQueryAsync(
         Plan query,
         Plan? original,
@@ -322,7 +333,7 @@ public sealed class StatementMirror(
 
         if (query.View is not null)
         {
-            return new(id, $"The query stays paused. {CopiedQueries.FormatViewAdvice(query)}", isCutOver);
+            return new(id, $"The query stays paused. {CopiedQueries.FormatViewAdvice(query)}", NeedsUser: isCutOver);
         }
 
         if (query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0)
@@ -331,7 +342,7 @@ public sealed class StatementMirror(
                 id,
                 $"The query has state, which is not copied, and stays paused. After the cutover of {query.Sink.Topic}, {resume} computes "
                     + "its results again from the records that its topics still have, and writes them again.",
-                isCutOver);
+                NeedsUser: isCutOver);
         }
 
         if (original is null)
@@ -339,17 +350,18 @@ public sealed class StatementMirror(
             return new(
                 id,
                 $"The source has ended the query, and its last offsets with it. {resume} continues at those that were copied.",
-                true);
+                NeedsUser: true);
         }
 
-        // Check for members before reading the offsets: only then are the offsets of an empty group final.
+        // Check for members first. The offsets are final only if the group was already empty when they were read.
         var group = _sourceOptions.GetKsqlGroup(original);
         var hasMembers = await QueryPosition.HasMembersAsync(source.Admin, group, cancellation);
         var position =
             await QueryPosition.ReadAsync(source.Admin, group, original, _creationTimesByQuery[id], cancellation);
         var (isSet, pending) = await writeOffsets(
             options.GroupOf(query), position.Offsets, query.Sink.Topic, cancellation);
-        // A query that ksqlDB has paused stays in its group, and commits once more.
+        // A query paused in ksqlDB stays in its group and commits once more. Treat its offsets as final once they are
+        // the same on two consecutive calls.
         var isPausedAndStable = original.IsPaused
             && _previousOffsets.TryGetValue(id, out var previousOffsets)
             && previousOffsets.ToHashSet().SetEquals(position.Offsets);
@@ -372,7 +384,7 @@ public sealed class StatementMirror(
             return new(
                 id,
                 $"The source has no offsets of the group {group}. {resume} processes all records since the query was made.",
-                true);
+                NeedsUser: true);
         }
 
         var command = Command.Of(resume, new Dictionary<string, string>(), options.Settings);

@@ -10,17 +10,18 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Mirroring;
 
-/// <summary>One effect of a statement.</summary>
+/// <summary>A statement's change to one object.</summary>
 /// <param name="Name">
-/// What it changes: a stream or table together with the query that made it, a type, or a query of INSERT INTO.
+/// The changed object: a stream or table (which includes the query that created it), a type, or an INSERT INTO query.
 /// </param>
-/// <param name="Topic">The topic of what it changes; null for a type.</param>
-/// <param name="Uses">The other streams and tables that it needs.</param>
+/// <param name="Topic">The changed object's topic; null for a type.</param>
+/// <param name="Uses">The streams and tables that the change depends on.</param>
 internal sealed record Effect(string Name, string? Topic, Change Change, IReadOnlyList<string> Uses);
 
+/// <summary>The result of replaying one record of a command topic.</summary>
 /// <param name="Origin">Null unless a mirror has written the record.</param>
 /// <param name="Command">Null if the statement has failed.</param>
-/// <param name="Failure">Null if it has not.</param>
+/// <param name="Failure">The error message; null if the statement succeeded.</param>
 internal sealed record Replayed(
     ConsumedRecord<string, byte[]> Record,
     string? Origin,
@@ -28,9 +29,11 @@ internal sealed record Replayed(
     IReadOnlyList<Effect> Effects,
     string? Failure);
 
-/// <summary>Follows a command topic as a node does, but creates no topic and runs no query.</summary>
+/// <summary>
+/// Replays a command topic into a catalog as a node does, but without creating topics or running queries.
+/// </summary>
 /// <param name="isSource">
-/// Whether the topic is a mirror's source. Its queries then get the ids that ksqlDB has saved with them.
+/// Whether the topic belongs to the source cluster. If so, queries keep the IDs that ksqlDB stored in their plans.
 /// </param>
 internal sealed class StatementReplay(
     string topic,
@@ -58,7 +61,7 @@ internal sealed class StatementReplay(
 
     public static string NameOf(Plan query) => query.CreatesSink ? query.Sink.Name : $"query {query.Id}";
 
-    /// <summary>Applies the records that are new.</summary>
+    /// <summary>Applies the records written since the last call, and passes each result to the callback.</summary>
     public async Task CatchUpAsync(MilenaClient client, Action<Replayed> replayed, CancellationToken cancellation)
     {
         await using var consumer = client.CreateConsumer<string, byte[]>(null, QueryOptions.Reading);
@@ -93,7 +96,9 @@ internal sealed class StatementReplay(
         }
     }
 
-    /// <summary>Every topic counts as existing: many of those that old statements name are deleted.</summary>
+    /// <summary>
+    /// Reports every topic as existing, because old statements often refer to topics that have since been deleted.
+    /// </summary>
     public int? PartitionsOf(string topic) => 1;
 
     public void CreateTopic(
@@ -132,11 +137,11 @@ internal sealed class StatementReplay(
             }
 
             var startedQuery = change is null ? null : Engine.Apply(change, record.Offset, statement.Text);
-            return new Replayed(record, origin, command, [.. GetEffects(change, before, startedQuery)], null);
+            return new Replayed(record, origin, command, [.. GetEffects(change, before, startedQuery)], Failure: null);
         }
         catch (Exception e) when (e is not LaterVersionException && !FailureClassifier.IsTransient(e))
         {
-            return new Replayed(record, origin, null, [], e.Message);
+            return new Replayed(record, origin, Command: null, Effects: [], e.Message);
         }
     }
 
@@ -166,7 +171,8 @@ internal sealed class StatementReplay(
         catalog.Queries.Where(query => id is null || query.Id == id);
 
     /// <summary>
-    /// ksqlDB derives a query's id from the previous statement, so the record's offset does not give it.
+    /// Reads the query ID from ksqlDB's plan. The ID cannot be computed from this record's offset, because ksqlDB
+    /// derives it from the previous statement.
     /// </summary>
     private static string? FindKsqlQueryId(Command command)
     {

@@ -4,7 +4,9 @@ using Milena.Sql.Columns;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Reads record batches from the cluster. It has no consumer and no buffers until it is first used.</summary>
+/// <summary>
+/// Reads record batches from the cluster. The consumer and its buffers are created on the first seek.
+/// </summary>
 internal sealed class BatchCursor(MilenaClient client, string topic, ServiceMemory memory) : IBatchCursor
 {
     private readonly MemoryAccount _reserved = StatementBudget.OpenAccount(memory, "The query");
@@ -17,7 +19,7 @@ internal sealed class BatchCursor(MilenaClient client, string topic, ServiceMemo
             var buffers = new FetchBuffers(memory);
             _reserved.Add(buffers.Bytes);
 
-            // It reads one partition at a time, so that partition may fill the response.
+            // The cursor reads one partition at a time, so let that partition use the whole fetch size.
             _consumer = new BatchConsumer(
                 client.Cluster, buffers.Options with { MaxPartitionBytes = buffers.Options.MaxBytes });
         }
@@ -29,7 +31,8 @@ internal sealed class BatchCursor(MilenaClient client, string topic, ServiceMemo
     {
         var (header, records) = await _consumer!.NextAsync(cancellation);
 
-        // The fetcher may move the position at any time, so it counts only where there are no records.
+        // The background fetcher may advance the consumer's position at any time, so use the position only if there is
+        // no batch to take the offset from.
         var nextOffset = records.IsEmpty ? _consumer.Position : header.NextOffset;
         return new StoredBatch(header, records, nextOffset);
     }

@@ -12,8 +12,8 @@ namespace Milena.Sql.Server.Running;
 /// Gives the engine access to the cluster's topics, and runs this node's part of each persistent query.
 /// </summary>
 /// <remarks>
-/// Its calls block until the cluster responds: the engine is synchronous, and runs statements on threads that may
-/// block.
+/// The methods block until the cluster responds, because the engine is synchronous. Statements run on threads where
+/// blocking is allowed.
 /// </remarks>
 /// <param name="address">The address at which other nodes reach this node.</param>
 /// <param name="queryChanged">Called after this node's part of a query has started or failed.</param>
@@ -29,7 +29,8 @@ internal sealed partial class ClusterHost(
     private readonly ConcurrentDictionary<string, PersistentQuery> _queries = [];
 
     /// <summary>
-    /// By query id: a task that completes when the most recently stopped part of the query has ended.
+    /// For each query ID, a task that completes when this node's most recently stopped instance of the query has shut
+    /// down.
     /// </summary>
     private readonly ConcurrentDictionary<string, Task> _stopTasks = [];
     private readonly TopicWriters _writers = new(client, options);
@@ -47,10 +48,12 @@ internal sealed partial class ClusterHost(
 
     public TopicWriters Writers => _writers;
 
-    /// <summary>By id.</summary>
+    /// <summary>The persistent queries on this node, by query ID.</summary>
     public IReadOnlyDictionary<string, PersistentQuery> Queries => _queries;
 
-    /// <summary>For each query that was stopped: completes when this node's part reads and writes no more.</summary>
+    /// <summary>
+    /// One task per stopped query, which completes when this node no longer reads or writes for that query.
+    /// </summary>
     public ICollection<Task> Ending => _stopTasks.Values;
 
     public string GroupOf(Plan plan) => options.GroupOf(plan);
@@ -98,7 +101,7 @@ internal sealed partial class ClusterHost(
     /// <summary>Deletes the topic with this id. A later topic with the same name is not affected.</summary>
     public void DeleteTopic(string topic, Guid id) => _cleanup.DeleteTopicAsync(topic, id).GetAwaiter().GetResult();
 
-    /// <summary>The cluster's id of a topic; null where there is none.</summary>
+    /// <summary>Returns a topic's ID; null if the topic does not exist.</summary>
     public Guid? FindTopicId(string topic)
     {
         var descriptions = WaitForResult(client.Admin.DescribeTopicsAsync([topic])).Values;
@@ -106,8 +109,7 @@ internal sealed partial class ClusterHost(
     }
 
     /// <summary>
-    /// Asks again for the partitions of a topic that this node has used, because the name may belong to a new topic
-    /// now.
+    /// Refreshes the cached metadata if this node has used the topic before, because the topic may have been recreated.
     /// </summary>
     public void RefreshTopicMetadata(string topic)
     {
@@ -120,7 +122,7 @@ internal sealed partial class ClusterHost(
         }
         catch (ClientException e) when (!e.IsRetriable)
         {
-            // The other nodes apply the statement, so this one must not refuse it.
+            // Only log the error. The other nodes apply the statement, so this node must apply it too.
             NotLookedAt(_logger, topic, e.Message);
         }
     }
@@ -171,6 +173,7 @@ internal sealed partial class ClusterHost(
                 _stopTasks.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
         }
 
+        // A query without saved start offsets was taken over from ksqlDB, so also clean up ksqlDB's group and topics.
         if (plan.Begins is null)
         {
             var previousGroup = options.GetKsqlGroup(plan);
@@ -240,7 +243,8 @@ internal sealed partial class ClusterHost(
         AddQuery query, long number, CancellationToken cancellation)
     {
         var topicsReadFromEnd = QueryOptions.FindTopicsReadFromEnd(query);
-        // A mirror's source may have a query with the same name and number, whose group has been copied.
+        // The suffix keeps IDs unique across mirrored clusters. The source cluster may have a query with the same name
+        // and number, and its consumer group may have been copied here.
         var suffix = query.Id is null && options.IdentitySlot() is { } slot ? $"_M{slot}" : "";
         // The id is saved, so that the query keeps its group and state if the command topic is copied and its records
         // get other offsets.
@@ -252,8 +256,8 @@ internal sealed partial class ClusterHost(
     }
 
     /// <summary>
-    /// The last stable offset of each partition of the topics. Records of open transactions count as new, because the
-    /// query sees them only later.
+    /// Fetches the last stable offset of each partition. Starting there includes the records of open transactions,
+    /// which become visible only after the query is created.
     /// </summary>
     private async Task<IReadOnlyDictionary<string, TopicStart>> FetchLastStableOffsetsAsync(
         IEnumerable<string> topics, CancellationToken cancellation)

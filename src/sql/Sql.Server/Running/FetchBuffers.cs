@@ -4,8 +4,8 @@ using Milena.Model;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// The buffers of one consumer of a pull or push query. Their size follows the budget, so that hundreds of consumers
-/// fit.
+/// Sizes the fetch buffers of one consumer of a pull or push query. They scale with the memory budget, so that hundreds
+/// of consumers fit into it.
 /// </summary>
 internal sealed class FetchBuffers(ServiceMemory memory)
 {

@@ -16,7 +16,7 @@ internal sealed class FollowedTable : IAsyncDisposable
 {
     private const int TimestampBytes = sizeof(long);
 
-    /// <summary>What a record or header takes in memory besides its bytes.</summary>
+    /// <summary>The estimated memory overhead of a record or header, in addition to its data.</summary>
     private const int EntryOverheadBytes = 160;
 
     private static readonly TimeSpan MaxWindowedAge = TimeSpan.FromHours(6);
@@ -39,7 +39,9 @@ internal sealed class FollowedTable : IAsyncDisposable
     private int _waitingLookups;
     private SqlException? _outOfMemoryError;
 
-    /// <param name="memory">A copy that does not fit into this budget ends, and its lookups fail.</param>
+    /// <param name="memory">
+    /// The memory budget. If the table exceeds it, the copy stops updating and lookups fail.
+    /// </param>
     public FollowedTable(MilenaClient client, string topic, WindowClause? window, ServiceMemory memory)
     {
         _memory = new MemoryAccount(memory, $"To be queried, the table in the topic {topic}") { IsLongLived = true };
@@ -53,13 +55,14 @@ internal sealed class FollowedTable : IAsyncDisposable
     }
 
     /// <summary>
-    /// Whether an error has ended this copy, or it may hold windows that the topic no longer has. A consumer is not
-    /// notified when retention deletes them.
+    /// Whether this copy must be reloaded, either because an error stopped it or because it is old enough to hold
+    /// expired windows. Age is used because a consumer is not notified when retention deletes records.
     /// </summary>
     public bool IsStale => HasFollowerEnded || MayHoldExpiredWindows;
 
     /// <summary>
-    /// The records that are in no row, because they have no key or one without a window; null for none.
+    /// Describes the records that were skipped because their key is null or too short to contain a window; null if
+    /// there are none.
     /// </summary>
     public KeylessRecords? Keyless { get; private set; }
 
@@ -77,9 +80,9 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     private bool MayHoldExpiredWindows => _windowLength > 0 && Stopwatch.GetElapsedTime(_startedAt) > MaxWindowedAge;
 
-    /// <summary>The records of one key: several where it has windows.</summary>
+    /// <summary>Returns the record for a key or, in a windowed table, one record per window.</summary>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
-    /// <exception cref="TopicReplacedException">Another topic has the name, and this copy must be replaced.</exception>
+    /// <exception cref="TopicReplacedException">The topic was recreated, so this copy must be replaced.</exception>
     public async Task<IReadOnlyList<StoredRecord>> FindAsync(byte[] key, CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
@@ -97,7 +100,7 @@ internal sealed class FollowedTable : IAsyncDisposable
 
     /// <summary>All records, in the order of their keys' bytes.</summary>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
-    /// <exception cref="TopicReplacedException">Another topic has the name, and this copy must be replaced.</exception>
+    /// <exception cref="TopicReplacedException">The topic was recreated, so this copy must be replaced.</exception>
     public async Task<IReadOnlyList<StoredRecord>> ReadAllAsync(CancellationToken cancellation)
     {
         await CatchUpAsync(cancellation);
@@ -152,7 +155,7 @@ internal sealed class FollowedTable : IAsyncDisposable
     }
 
     /// <summary>Stores a record under a key, or removes the key if the record has no value.</summary>
-    /// <returns>How many bytes the entries have grown.</returns>
+    /// <returns>The change in memory use, in bytes.</returns>
     private static long PutOrRemove(
         IDictionary<byte[], StoredRecord> entries, byte[] key, ConsumedRecord<byte[], byte[]> record)
     {
@@ -192,7 +195,10 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
     }
 
-    /// <summary>Fetches the end offsets. One request serves all lookups that arrived before it started.</summary>
+    /// <summary>
+    /// Fetches the end offsets. Concurrent lookups share the next request, but never one that has already started,
+    /// because its result could miss records written before the lookup.
+    /// </summary>
     private Task<IReadOnlyDictionary<TopicPartition, long>> QueueEndOffsetsRequestAsync(TopicFollower<byte[]> follower)
     {
         lock (_lock)
@@ -243,7 +249,7 @@ internal sealed class FollowedTable : IAsyncDisposable
         }
     }
 
-    /// <returns>How many bytes the copy has grown.</returns>
+    /// <returns>The change in memory use, in bytes.</returns>
     private long StoreRecord(ConsumedRecord<byte[], byte[]> record)
     {
         if (record.Key is null || record.Key.Length < _windowLength)

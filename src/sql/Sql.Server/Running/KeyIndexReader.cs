@@ -8,17 +8,21 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Reads the records of some keys through their topic's key index. Thread-safe.</summary>
+/// <summary>Reads the records of given keys through the topic's key index. Thread-safe.</summary>
 /// <remarks>
-/// The index also has committed records behind another key's open transaction, which a scan does not reach. So each
-/// read ends at the last stable offset, and a query has the same result on both paths.
+/// The index can return committed records that follow another key's open transaction, whereas a scan stops at the last
+/// stable offset. Index reads are cut off at that offset too, so that a query gives the same result with or without the
+/// index.
 /// </remarks>
 internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
 {
     private const int PageRecords = 1000;
     private const int MaxKnownTopics = 10_000;
 
-    /// <summary>How long a missing index is cached. A scan is still correct if the topic has got one since.</summary>
+    /// <summary>
+    /// How long to remember that a topic has no index. A stale entry is harmless, because the fallback scan is always
+    /// correct.
+    /// </summary>
     private static readonly TimeSpan AbsenceLifetime = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a query waits for an index that is being built, before it scans.</summary>
@@ -46,7 +50,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         catch (Exception e)
             when (e is ClientException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            // The scan needs no index, and reports a missing topic, leader or permission itself.
+            // Fall back to a scan, which reports a missing topic, leader or permission on its own.
             return false;
         }
     }
@@ -91,8 +95,9 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
             return default;
         }
 
-        // Compaction may remove an older record as soon as a newer one is stable. So a result counts only if the stable
-        // end has not moved.
+        // If the latest record is not stable yet, search for the last one that is. Compaction may remove that record as
+        // soon as a newer one becomes stable, so accept the result only if the last stable offset did not move during
+        // the search.
         var partition = new TopicPartition(topic, latest.Partition);
         var found = default(StoredRecord);
         var searchedEnd = -1L;
@@ -139,7 +144,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     }
 
     /// <summary>
-    /// The records of keys of one partition in the order of their offsets, with one page of each key in memory.
+    /// Merges the records of several keys in one partition into offset order, keeping one page per key in memory.
     /// </summary>
     private async IAsyncEnumerable<StoredRecord> MergeByOffsetAsync(
         string topic,

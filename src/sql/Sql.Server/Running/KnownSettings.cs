@@ -2,7 +2,7 @@ using Milena.Settings;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The names that settings may have: ksqlDB's own, and those of Kafka Streams and its clients.</summary>
+/// <summary>The recognized setting names: those of ksqlDB, Kafka Streams and the Kafka clients.</summary>
 internal static class KnownSettings
 {
     public const string DenyList = "ksql.properties.overrides.denylist";
@@ -40,7 +40,9 @@ internal static class KnownSettings
         "windowstore.changelog.additional.retention.ms",
     };
 
-    /// <summary>Those of Kafka Streams that have an effect, without the prefix.</summary>
+    /// <summary>
+    /// The Kafka Streams settings that have an effect, listed without the prefix <c>ksql.streams.</c>.
+    /// </summary>
     private static readonly string[] EffectiveStreamsSettings =
     [
         "auto.offset.reset", "commit.interval.ms", "consumer.heartbeat.interval.ms", "heartbeat.interval.ms",
@@ -49,7 +51,7 @@ internal static class KnownSettings
         "transaction.timeout.ms",
     ];
 
-    /// <summary>Those that have an effect on a statement.</summary>
+    /// <summary>The settings that affect a statement.</summary>
     private static readonly string[] StatementSettings =
     [
         .. WithAndWithoutPrefix(EffectiveStreamsSettings),
@@ -71,7 +73,7 @@ internal static class KnownSettings
         "ksql.timestamp.throw.on.invalid",
     ];
 
-    /// <summary>Those that only a server's configuration can set.</summary>
+    /// <summary>The settings that can be set only in the server's configuration.</summary>
     private static readonly string[] ServerOnlySettings =
     [
         "ksql.advertised.listener",
@@ -98,14 +100,14 @@ internal static class KnownSettings
         ColumnCache,
     ];
 
-    /// <summary>For a node's configuration.</summary>
+    /// <summary>Validates the names in a node's configuration.</summary>
     public static KnownKeys Server { get; } = new([.. StatementSettings, .. ServerOnlySettings])
     {
         WithoutEffect = new(
             [.. WithAndWithoutPrefix(StreamsSettings), "bootstrap.servers", "listeners", "ksql.schema.registry.url"]),
     };
 
-    /// <summary>For SET, and the properties of a request.</summary>
+    /// <summary>Validates the names in SET and in a request's properties.</summary>
     public static KnownKeys Session { get; } = new(StatementSettings, ignoreCase: true)
     {
         WithoutEffect = new([.. WithAndWithoutPrefix(StreamsSettings), .. ServerOnlySettings], ignoreCase: true),
@@ -116,7 +118,7 @@ internal static class KnownSettings
         StreamsSettings.Contains(name)
         || Array.Exists(Prefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>The warning about a name in ALTER SYSTEM; null for none.</summary>
+    /// <summary>Returns the warning for a setting name in ALTER SYSTEM; null if there is none.</summary>
     public static string? CheckSystem(string name) => name == DenyList ? null : Session.Check(name);
 
     private static IEnumerable<string> WithAndWithoutPrefix(IEnumerable<string> names) =>

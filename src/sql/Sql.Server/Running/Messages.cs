@@ -30,9 +30,10 @@ internal static class Messages
     };
 
     /// <summary>
-    /// Warns of state without a bound, and if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB.
+    /// Returns a warning if a view's state can grow without bound, or if an INSERT INTO creates a cycle. As in ksqlDB,
+    /// a cycle is still accepted.
     /// </summary>
-    /// <returns>Null where there is nothing to warn of.</returns>
+    /// <returns>Null if there is no warning.</returns>
     public static string? FindWarning(Change change, Catalog before)
     {
         if (change is AddQuery { PlannedView.View.Plan.Warnings: { Count: > 0 } warnings })
@@ -67,7 +68,7 @@ internal static class Messages
         _ => "Nothing was changed.",
     };
 
-    // ksqlDB's Java client knows the warning of IF NOT EXISTS by its beginning, "Cannot add".
+    // Keep the prefix "Cannot add": ksqlDB's Java client uses it to recognize the warning of IF NOT EXISTS.
     private static string FormatAlreadyExists(string name, bool isTable, Catalog catalog) =>
         $"Cannot add {(isTable ? "table" : "stream")} `{name}`: it already exists as a {catalog.Find(name).Kind}, which stays as it is.";
 }

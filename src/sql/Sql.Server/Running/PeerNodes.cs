@@ -19,21 +19,21 @@ namespace Milena.Sql.Server.Running;
 /// <param name="self">The address of this node.</param>
 internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions options) : IDisposable
 {
-    /// <summary>The path at which other nodes ask why this node's parts of queries have failed.</summary>
+    /// <summary>The path that serves the errors of this node's failed queries to other nodes.</summary>
     public const string ErrorsPath = "/queryErrors";
 
-    /// <summary>The path at which other nodes ask what this node's queries have read and written.</summary>
+    /// <summary>The path that serves this node's per-topic record counts to other nodes.</summary>
     public const string StatisticsPath = "/topicStatistics";
 
-    /// <summary>The path at which other nodes ask what this node's queries have dropped.</summary>
+    /// <summary>The path that serves this node's dropped-record counts to other nodes.</summary>
     public const string DroppedPath = "/droppedRecords";
 
     public const string HeartbeatPath = "/heartbeat";
     public const string LagPath = "/lag";
 
     /// <summary>
-    /// The scheme of the Authorization header in which a node presents another node's secret. It reads that secret from
-    /// the queries' groups.
+    /// The Authorization scheme for requests between nodes. The caller sends the target node's secret, which the target
+    /// publishes in the queries' consumer groups.
     /// </summary>
     public const string Scheme = "Node";
 
@@ -49,28 +49,24 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     private readonly ConcurrentDictionary<string, string> _secrets = new();
 
     /// <summary>
-    /// Nodes that once ran a query and still respond. They are remembered because a node whose queries have all failed
-    /// or are paused is in no group. Replaced, never modified.
+    /// The nodes that ran a query earlier and still respond. They must be remembered because a node whose queries are
+    /// all failed or paused belongs to no consumer group. The set is replaced as a whole and never modified.
     /// </summary>
     private IReadOnlySet<string> _rememberedNodes = new HashSet<string>();
 
-    /// <summary>
-    /// For the address of each node: the queries that it takes part in, and the partitions that it reads for them.
-    /// </summary>
+    /// <summary>The partitions assigned to the other nodes, by node address and then by query ID.</summary>
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>> Known { get; private set; } =
         new Dictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>>();
 
-    /// <summary>The queries that this node runs, and the partitions that it reads for them.</summary>
+    /// <summary>The partitions assigned to this node, by query ID.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>> Own { get; private set; } =
         new Dictionary<string, IReadOnlyList<TopicPartition>>();
 
-    /// <summary>
-    /// For the address of each node that was asked: the queries whose part has failed there, and why.
-    /// </summary>
+    /// <summary>The errors of failed queries on other nodes, by node address and then by query ID.</summary>
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, QueryError>> Failures { get; private set; } =
         new Dictionary<string, IReadOnlyDictionary<string, QueryError>>();
 
-    /// <summary>For each node that has responded: what its queries have dropped, by their ids.</summary>
+    /// <summary>The dropped-record reports by query ID, with one dictionary for each node that responded.</summary>
     public IReadOnlyList<IReadOnlyDictionary<string, DropReport>> Dropped { get; private set; } = [];
 
     /// <exception cref="ClientException">The cluster does not respond.</exception>
@@ -78,14 +74,14 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     {
         var groups = (await client.Admin.DescribeGroupsAsync(
             queries.Select(options.GroupOf), cancellation: cancellation)).Values;
-        var parts = from query in queries
+        var memberships = from query in queries
                     where groups.ContainsKey(options.GroupOf(query))
                     from member in groups[options.GroupOf(query)].Members
                     let address = StoreSecretAndGetAddress(TaskAssignor.ReadSubscriptionInfo(member.UserData)?.Address)
                     where address is not null
                     select (address, query.Id, member.Partitions);
-        // A node has a member for each of its threads.
-        var nodes = parts.GroupBy(part => part.address).ToDictionary(
+        // Each thread of a node is a separate group member, so merge the members by node address.
+        var nodes = memberships.GroupBy(part => part.address).ToDictionary(
             node => node.Key,
             node => (IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>)node.GroupBy(part => part.Id)
                 .ToDictionary(
@@ -223,7 +219,9 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
             || (error is OperationCanceledException && !cancellation.IsCancellationRequested);
 }
 
-/// <summary>The failures and dropped records of a node's queries by their ids, and its statistics by topic.</summary>
+/// <summary>
+/// JSON serialization for the errors, dropped-record reports and topic statistics that nodes exchange.
+/// </summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(IReadOnlyDictionary<string, QueryError>))]
 [JsonSerializable(

@@ -8,13 +8,16 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// This node's part of a persistent query. The other nodes' parts are members of the same consumer group.
+/// Runs this node's instance of a persistent query, and restarts it after a failure. The instances on all nodes share
+/// one consumer group.
 /// </summary>
 /// <param name="before">
-/// Completes when this node's part of the replaced or paused query has ended. The new part must wait, because both have
-/// the same name in the group.
+/// Completes when this node's previous instance (of a replaced or paused query) has stopped. The new instance must wait
+/// for it, because both use the same group instance ID.
 /// </param>
-/// <param name="writers">The queries that its windows and joins may have to wait for.</param>
+/// <param name="writers">
+/// Tracks the upstream queries whose progress this query's windows and joins may have to wait for.
+/// </param>
 /// <param name="changed">Called after an attempt has started or failed.</param>
 internal sealed partial class PersistentQuery(
     Plan plan,
@@ -31,11 +34,15 @@ internal sealed partial class PersistentQuery(
         + "leaves the record out. A query with GROUP BY or a join has to be dropped and created again for that.";
 
     /// <summary>
-    /// The state of an ended query is collected at once if the heap is at most so many times as large.
+    /// A garbage collection is forced after a query ends if the heap is at most this many times the size of the query's
+    /// state.
     /// </summary>
     private const int MaxHeapPerState = 8;
 
-    /// <summary>Longer than a failover, and than the session after which the tasks of a dead node move.</summary>
+    /// <summary>
+    /// How long a query may go without progress before it counts as stalled. This exceeds both a failover and the
+    /// session timeout after which a dead node's tasks are reassigned.
+    /// </summary>
     private static readonly TimeSpan MaxStall = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan ProgressCheckInterval = TimeSpan.FromSeconds(15);
@@ -53,16 +60,18 @@ internal sealed partial class PersistentQuery(
     /// <summary>The name of the consumer group, and the prefix of the query's internal topics.</summary>
     public string ApplicationId { get; } = options.GroupOf(plan);
 
-    /// <summary>What this part has read and written, in all its attempts.</summary>
+    /// <summary>Counts the records that this instance has read and written, across restarts.</summary>
     public TopicTraffic Traffic { get; } = new(plan.Sink.Topic, TimeProvider.System);
 
-    /// <summary>What this part has dropped, in all its attempts.</summary>
+    /// <summary>Counts the records that this instance has dropped, across restarts.</summary>
     public QueryDrops Drops { get; } = new(plan, processingLog, logs.CreateLogger("Milena.Sql"));
 
     /// <summary>Whether the query has failed and waits for its next attempt.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>Whether a task of the query, on any node, has records to read and has long committed none.</summary>
+    /// <summary>
+    /// Whether a task of the query, on any node, has unread records but has not committed for <see cref="MaxStall"/>.
+    /// </summary>
     public bool IsStalled { get; private set; }
 
     /// <summary>The most recent failure; null if the query has never failed.</summary>
@@ -92,8 +101,8 @@ internal sealed partial class PersistentQuery(
         _application = null;
         if (_stateBytes * MaxHeapPerState >= GC.GetTotalMemory(forceFullCollection: false))
         {
-            // State is in the oldest generation, which is otherwise collected only after the heap has grown by as much
-            // again.
+            // The state lives in the oldest generation, which the runtime would not collect until the heap had grown by
+            // a similar amount.
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
     }
@@ -122,8 +131,8 @@ internal sealed partial class PersistentQuery(
     }
 
     /// <returns>
-    /// True if it has stopped because it must wait for the writers of other topics. Tasks get their watermarks when
-    /// they start.
+    /// True if the topology must be restarted because the set of upstream writers to wait for has changed. Tasks set up
+    /// their watermarks only at startup.
     /// </returns>
     private async Task<bool> RunTopologyAsync(Upstream upstream)
     {
@@ -172,7 +181,8 @@ internal sealed partial class PersistentQuery(
 
     private async Task WatchProgressAsync()
     {
-        // After a failed check, progress is unknown. Unresponsive brokers have an alert of their own.
+        // This loop restarts after a failed check. Progress is then unknown, so clear the flag; unresponsive brokers
+        // are reported by a separate alert.
         IsStalled = false;
         await Task.Delay(ProgressCheckInterval, _stopping.Token);
         var streamsOptions = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with

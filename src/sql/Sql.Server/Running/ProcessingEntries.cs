@@ -17,7 +17,8 @@ internal static class ProcessingEntries
         + "kafkaStreamsThreadError STRUCT<errorMessage STRING, threadName STRING, cause ARRAY<STRING>>>";
 
     /// <summary>
-    /// Larger records and rows are not included, and longer texts are cut, so that an entry fits into a record.
+    /// Size limits that keep an entry small enough for one record. Larger records and rows are omitted, and longer
+    /// messages are truncated.
     /// </summary>
     private const int MaxRecordLength = 128 << 10;
     private const int MaxTextLength = 2000;
@@ -26,7 +27,7 @@ internal static class ProcessingEntries
     private const int ProcessingErrorType = 1;
     private const int ThreadErrorType = 4;
 
-    /// <summary>The member of a message that has its details, by the message's type.</summary>
+    /// <summary>The name of the JSON member that holds a message's details, indexed by message type.</summary>
     private static readonly string[] DetailMembers =
         [
             "deserializationError",
@@ -51,7 +52,7 @@ internal static class ProcessingEntries
         });
     }
 
-    /// <param name="row">Null to include none.</param>
+    /// <param name="row">The row to include in the entry, or null to omit it.</param>
     public static byte[] CreateProcessingError(string query, string message, Exception? cause, object?[]? row)
     {
         var rowJson = ToJson(row)?.ToJsonString();
@@ -102,7 +103,8 @@ internal static class ProcessingEntries
     }
 
     /// <summary>
-    /// Values as rows hold them: a STRUCT is an array of its fields, a MAP one of pairs, and times are numbers.
+    /// Converts a value in its internal representation: a STRUCT becomes an array of fields, a MAP an array of pairs,
+    /// and a time a number.
     /// </summary>
     private static JsonNode? ToJson(object? value) => value switch
     {

@@ -8,14 +8,15 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Writes to a topic which records this node's queries have left out, which values they could not compute, and why.
+/// Writes the errors of this node's queries, such as skipped records and failed expressions, to the processing log
+/// topic.
 /// </summary>
 /// <remarks>
-/// No query waits for it or fails because of it. Entries that cannot be written are counted in the node's log.
+/// Writes are best effort and never block or fail a query. The number of lost entries is reported in the node's log.
 /// </remarks>
 internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOptions options, ILogger logger)
 {
-    /// <summary>The most bytes of entries that are on their way to the topic.</summary>
+    /// <summary>The maximum total size of the entries in flight.</summary>
     private const int MaxPendingBytes = 8 << 20;
 
     private long _pendingBytes;
@@ -23,7 +24,9 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
 
     public string Topic => options.Topic;
 
-    /// <summary>The statement that creates the stream over the topic; null if none is wanted.</summary>
+    /// <summary>
+    /// The statement that creates a stream over the log's topic; null if <c>stream.auto.create</c> is off.
+    /// </summary>
     public string? Statement
     {
         get
@@ -38,7 +41,10 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
         }
     }
 
-    /// <summary>Creates the topic if that is wanted. It waits for the cluster, and logs a rejection.</summary>
+    /// <summary>
+    /// Creates the topic if <c>topic.auto.create</c> is on. Transient errors are retried; a permanent error is only
+    /// logged.
+    /// </summary>
     public Task CreateTopicAsync(CancellationToken stopping)
     {
         if (!options.CreatesTopic)

@@ -4,13 +4,13 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>The server's settings that begin with <c>ksql.logging.processing.</c></summary>
 /// <param name="Stream">The stream to create over the topic; null for none.</param>
-/// <param name="HasRows">Whether entries hold the data of their records.</param>
+/// <param name="HasRows">Whether log entries include the data of the failed record.</param>
 internal sealed record ProcessingLogOptions(
     string Topic, bool CreatesTopic, int Partitions, int Replicas, string? Stream, bool HasRows)
 {
     private const string Prefix = "ksql.logging.processing.";
 
-    /// <returns>Null if the settings ask for no log.</returns>
+    /// <returns>Null if the settings do not enable the processing log.</returns>
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     public static ProcessingLogOptions? Of(IReadOnlyDictionary<string, string> settings, string serviceId)
     {
@@ -23,7 +23,7 @@ internal sealed record ProcessingLogOptions(
             ReadNumber("topic.replication.factor"),
             ReadFlag("stream.auto.create") ? streamName : null,
             ReadFlag("rows.include"));
-        // Both names become part of a statement.
+        // Validate both names strictly, because they are inserted into a CREATE STREAM statement.
         Require("topic.name", topicName is null || IsTopicName(topicName), "the name of a topic");
         Require(
             "stream.name", options.Stream is null || IsStreamName(options.Stream), "letters, digits and underscores");

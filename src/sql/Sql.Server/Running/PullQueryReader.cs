@@ -9,8 +9,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Reads topics for pull queries. Streams are read from the cluster. Tables are read from a copy in memory, which is
-/// kept up to date from the first query on. Single keys of both are read through the topic's key index, if it has one.
+/// Reads topics for pull queries. Streams are read from the cluster. A table is loaded into memory by its first query
+/// and then kept up to date. Key lookups in streams and tables use the topic's key index, if it has one.
 /// </summary>
 internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogReader, IAsyncDisposable
 {
@@ -32,18 +32,20 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     public ILogReader Logs => this;
 
-    /// <summary>How long a table is followed, and columns are cached, after their last query.</summary>
+    /// <summary>How long in-memory tables and cached columns are kept after their last query.</summary>
     public TimeSpan Idle { get; init; } = TimeSpan.FromMinutes(10);
 
-    /// <summary>How many readers share one source at most.</summary>
+    /// <summary>The maximum number of parallel readers for one source.</summary>
     public int MaxReaders { get; init; } = Math.Min(Environment.ProcessorCount, 16);
 
-    /// <summary>For fewer records, another reader costs more than it saves.</summary>
+    /// <summary>
+    /// The minimum number of records per parallel reader. Below this, an extra reader costs more than it saves.
+    /// </summary>
     public int RecordsPerReader { get; init; } = 10_000;
 
     /// <summary>
-    /// How many offsets one summary of <see cref="BlockSummaries"/> covers: less than a batch of columns has rows, or a
-    /// multiple.
+    /// The number of offsets covered by one summary in <see cref="BlockSummaries"/>. It must be less than, or a
+    /// multiple of, <see cref="ColumnBatch.MaxCount"/>.
     /// </summary>
     public int BlockLength { get; init; } = 16_384;
 
@@ -95,7 +97,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     {
         if (source.IsTable)
         {
-            // The rows of a table have the order of their keys, so it counts as one partition.
+            // A table's rows are sorted by key across partitions, so treat the whole table as a single partition.
             var records = await QueryTableAsync(source, table => table.ReadAllAsync(cancellation), cancellation);
             var parts = DivideAmongReaders([new OffsetSpan(0, 0, records.Count)], keepsPartitions);
             return [.. parts.Select(part => ReadSlice(records, part[0]).ToAsyncEnumerable())];
@@ -237,8 +239,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     }
 
     /// <summary>
-    /// Whether a topic is known not to be compacted. Otherwise its cached columns are dropped, because the cache cannot
-    /// detect that the log cleaner has removed records.
+    /// Returns true if the topic is known to be uncompacted. Otherwise, evicts the topic's cached columns, because the
+    /// cache cannot detect that the log cleaner has removed records.
     /// </summary>
     private async Task<bool> IsUncompactedAsync(string topic, CancellationToken cancellation)
     {
@@ -254,7 +256,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         }
         catch (ClientException e) when (e.Code == ErrorCode.TopicAuthorizationFailed)
         {
-            // On another cluster, the node may have the right to read a topic, and not its settings.
+            // On an external cluster, the node may be allowed to read a topic but not to describe its configuration.
         }
 
         Cache.Forget(topic);
@@ -284,7 +286,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             return [];
         }
 
-        // Fetch the end offsets first: if the later lookup by time finds no record, there is none below these ends.
+        // Fetch the end offsets first. If the timestamp lookup then finds nothing, no matching record can exist below
+        // those offsets.
         var ends = await consumer.EndOffsetsAsync(partitions, cancellation);
         var starts = range.FromTimeMs switch
         {
@@ -315,7 +318,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         return spans;
     }
 
-    /// <summary>The records of spans, in order within each partition.</summary>
+    /// <summary>Reads the records in the spans, in offset order within each partition.</summary>
     /// <param name="spans">In offset order within each partition.</param>
     private async IAsyncEnumerable<StoredRecord> ReadSpansAsync(
         string topic, List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)

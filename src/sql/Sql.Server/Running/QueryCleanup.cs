@@ -23,10 +23,10 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Task, bool> _deletions = [];
 
-    /// <summary>By group: the internal topics of queries that were terminated by replayed statements.</summary>
+    /// <summary>The internal topics of the queries that replayed statements terminated, by consumer group.</summary>
     private readonly Dictionary<string, IReadOnlyList<string>> _earlierGroups = [];
 
-    /// <summary>By name: the ids of topics that were dropped by replayed statements.</summary>
+    /// <summary>The IDs of the topics that replayed statements dropped, by topic name.</summary>
     private readonly Dictionary<string, Guid> _earlierTopics = [];
     private bool _hasCaughtUp;
 
@@ -187,12 +187,12 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
 
     private Task RetryDeletionAsync(string what, Func<Task> delete) => SupervisedLoop
         .Restarts((error, _) => NotYet(logger, what, error.Message))
-        .Unless(
-            error =>
-                error is not ClientException { Code: ErrorCode.NonEmptyGroup } && !FailureClassifier.IsTransient(error),
-            error => Stays(logger, what, error.Message))
+        .Unless(error => !IsRetriable(error), error => Stays(logger, what, error.Message))
         .WithBackoff(RetryBackoff, RetryBackoff)
         .RunAsync(delete, _stopping.Token);
+
+    private static bool IsRetriable(Exception error) =>
+        error is ClientException { Code: ErrorCode.NonEmptyGroup } || FailureClassifier.IsTransient(error);
 
     private void TrackDeletion(Task task)
     {

@@ -7,10 +7,8 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>
-/// Counts and logs the records that this node's part of a persistent or push query leaves out because of an error.
-/// </summary>
-/// <param name="processingLog">Gets each problem; null for none.</param>
+/// <summary>Counts and logs the records that a persistent or push query drops on this node because of errors.</summary>
+/// <param name="processingLog">Receives an entry for each error; null if the processing log is disabled.</param>
 internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog, ILogger logger)
 {
     /// <summary>
@@ -20,7 +18,8 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     private readonly ConcurrentDictionary<TopicPartition, long> _lastCountedOffsets = new();
 
     /// <summary>
-    /// A query that reads the processing log would find a problem in its own entry again, without end.
+    /// The processing log, or null if the query reads that log. Otherwise, each entry could cause another error and
+    /// another entry, in an endless loop.
     /// </summary>
     private readonly ProcessingLog? _log = plan.Sources.Any(source => source.Topic == processingLog?.Topic)
         ? null
@@ -29,7 +28,8 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     public DropCounter Counter { get; } = new(TimeProvider.System);
 
     /// <summary>
-    /// Whether the query's internal topics are only in memory, so that a position in them means nothing to users.
+    /// Whether this is a push query. Its internal topics exist only in memory, so positions in them are not reported to
+    /// users.
     /// </summary>
     public bool IsPush { get; init; }
 
@@ -51,12 +51,14 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         },
         OnDropped = OnDropped,
         Consumer = options.Consumer with { OnSkipped = OnSkipped },
-        // The records of internal topics were counted in their sources.
+        // Count only source topics; records in internal topics were already counted when they were first read.
         OnRead = (topic, count) => Counter.AddRead(FindSource(topic) is null ? 0 : count),
     };
 
-    /// <summary>Listens for the problems with rows in the work that the calling method starts from now on.</summary>
-    /// <param name="task">Returns the task that has the row.</param>
+    /// <summary>
+    /// Subscribes to the row errors raised by any work that the calling method starts after this call.
+    /// </summary>
+    /// <param name="task">Returns the stream task that is processing the current row.</param>
     public void ListenToRows(Func<TaskContext?> task) => RowProblems.Listen(problem =>
     {
         // A table evaluates a row again when the row is replaced. Its problem was reported the first time.
@@ -104,7 +106,10 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
         _log?.WriteProcessingError(plan, $"{record} is left out: {reason}.", cause: null, row: null);
     }
 
-    /// <summary>Only sources count: the query deletes from its internal topics what it has processed.</summary>
+    /// <summary>
+    /// Counts skipped offsets as dropped records. Internal topics are excluded, because the query itself purges their
+    /// processed records.
+    /// </summary>
     private void OnSkipped(TopicPartition partition, long offset, long nextOffset)
     {
         if (FindSource(partition.Topic) is not null

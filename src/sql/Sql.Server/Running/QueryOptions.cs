@@ -9,7 +9,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>Converts the settings of a query, which have the names of Kafka Streams, into options.</summary>
+/// <summary>Converts a query's settings, which use Kafka Streams names, into <see cref="StreamsOptions"/>.</summary>
 internal static class QueryOptions
 {
     /// <summary>ksqlDB's default, which is shorter than that of Kafka Streams.</summary>
@@ -31,8 +31,8 @@ internal static class QueryOptions
     private static readonly StreamsOptions Defaults = new();
 
     /// <summary>
-    /// More threads would be idle. Each thread has its own clients, so a statement that asks for a million would crash
-    /// all nodes, and again at every start.
+    /// Caps <c>num.stream.threads</c>; more threads would be idle. Each thread has its own clients, so without a cap a
+    /// huge value would crash every node, and would do so again whenever the statement is replayed.
     /// </summary>
     private const int MaxThreads = 100;
 
@@ -43,7 +43,7 @@ internal static class QueryOptions
     {
         if (plan.View is not null)
         {
-            // Nothing is visible before a commit, so a view emits only the last change of each group until then.
+            // Output is invisible until it is committed, so a view emits only each group's last change per commit.
             return Of(WithViewGuarantee(plan.Settings), logs) with
             {
                 EmitsEagerly = false,
@@ -65,11 +65,15 @@ internal static class QueryOptions
         return options with { OffsetReset = startsAtEnd ? OffsetReset.Latest : OffsetReset.Earliest };
     }
 
-    /// <summary>A view always runs exactly once: a record that counted twice would leave wrong rows for ever.</summary>
+    /// <summary>
+    /// Forces exactly-once processing, which views require: a record processed twice would corrupt their rows
+    /// permanently.
+    /// </summary>
     public static SqlSettings WithViewGuarantee(SqlSettings settings) => settings.With(Guarantee, "exactly_once_v2");
 
     /// <summary>
-    /// The topics of which a new persistent query reads only new records. A materialized view has none.
+    /// Finds the input topics that a new persistent query reads from the end. A materialized view reads all of its
+    /// inputs from the beginning.
     /// </summary>
     public static IEnumerable<string> FindTopicsReadFromEnd(AddQuery query)
     {
@@ -139,7 +143,9 @@ internal static class QueryOptions
             node is SourceDefinition source ? source.Topics[0] : FindSourceTopic(node.Parents[0]);
     }
 
-    /// <summary>At most a third of the session timeout, so that a member stays in its group.</summary>
+    /// <summary>
+    /// Returns the heartbeat interval, capped at a third of the session timeout so that the member stays in its group.
+    /// </summary>
     private static TimeSpan GetHeartbeatInterval(SqlSettings settings)
     {
         var max = Reading.SessionTimeout / 3;
@@ -149,10 +155,10 @@ internal static class QueryOptions
     }
 
     /// <summary>
-    /// Released versions accept any value, and queries have stored them. So a value is brought within bounds, and never
-    /// refused.
+    /// Reads an interval and clamps it to the valid range. Invalid values cannot be rejected, because earlier releases
+    /// accepted any value and stored queries may contain one.
     /// </summary>
-    /// <returns>Null if there is no whole number.</returns>
+    /// <returns>Null if the setting is missing or not an integer.</returns>
     private static TimeSpan? FindInterval(SqlSettings settings, string name, TimeSpan max)
     {
         if (!long.TryParse(settings[name], CultureInfo.InvariantCulture, out var ms))
@@ -171,6 +177,7 @@ internal static class QueryOptions
     {
         switch (statement)
         {
+            // Views, and queries that only the view planner can run, always use exactly-once processing.
             case CreateView:
             case CreateAs create
                 when ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false)
@@ -227,8 +234,8 @@ internal static class QueryOptions
     public static ConsumerOptions Reading { get; } = Defaults.Consumer with { ReadCommitted = true };
 
     /// <summary>
-    /// Whether a query reads only new records. By default, tables and views are read from the beginning: they consist
-    /// of all their records.
+    /// Whether a query reads only the new records of a source. By default, tables and views are read from the
+    /// beginning, because their current contents depend on all their records.
     /// </summary>
     /// <exception cref="SqlException">The value of <c>auto.offset.reset</c> is invalid.</exception>
     public static bool BeginsAtEnd(Source source, SqlSettings settings) =>

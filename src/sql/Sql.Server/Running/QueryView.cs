@@ -6,9 +6,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>
-/// What this node knows about each query: the state of its own part, and which other nodes run the query.
-/// </summary>
+/// <summary>Reports the status of queries by combining this node's state with that of the other nodes.</summary>
 /// <param name="address">The address at which clients reach this node.</param>
 /// <param name="findCoordinatorProblem">See <see cref="SqlOptions.FindCoordinatorProblem"/>.</param>
 internal sealed class QueryView(
@@ -19,12 +17,12 @@ internal sealed class QueryView(
     private const string Error = "ERROR";
 
     /// <summary>
-    /// The queries that read a deleted topic, by id. They do not fail, since the topic may come back, and would look
-    /// healthy.
+    /// Errors for the queries whose input topic was deleted, by query ID. Such a query keeps running because the topic
+    /// may be recreated, so without this error it would appear healthy.
     /// </summary>
     private volatile IReadOnlyDictionary<string, QueryError> _missingTopicErrors = new Dictionary<string, QueryError>();
 
-    /// <summary>What the last refresh has found for each query, by id; null for a healthy one.</summary>
+    /// <summary>The health problem found by the last refresh, by query ID; null for a healthy query.</summary>
     private volatile Dictionary<string, WorkHealth?> _health = [];
 
     public IReadOnlyList<Plan> PushQueries => readers.Running;
@@ -39,7 +37,7 @@ internal sealed class QueryView(
         var plans = catalog().Queries;
         try
         {
-            // Requests for a group without a coordinator would last until their timeout.
+            // Skip groups without a coordinator, because requests for them would block until they time out.
             await others.RefreshAsync([.. plans.Where(HasCoordinator)], cancellation);
             var inputs = plans.SelectMany(plan => plan.Sources.Select(source => (plan.Id, source.Topic))).ToList();
             var topics =
@@ -61,7 +59,7 @@ internal sealed class QueryView(
         }
         catch (ClientException)
         {
-            // If the cluster does not respond, this node still reports its own part.
+            // The cluster is unreachable. Mark health as unknown, so that this node can still report its local state.
             _health = plans.ToDictionary(plan => plan.Id, _ => WorkHealth.Unknown("The brokers do not respond."));
         }
     }
@@ -114,8 +112,8 @@ internal sealed class QueryView(
         }
 
         var committed = await admin.ListGroupOffsetsAsync(host.GroupOf(plan), cancellation);
-        // The client would retry a partition without a leader until its timeout, and hold up the states of all other
-        // queries.
+        // Request end offsets only for partitions that have a leader. The client would retry any other partition until
+        // it times out, which would delay the whole response.
         var topics = await admin.DescribeTopicsAsync(
             partitions.Select(partition => partition.Topic).Distinct(), cancellation: cancellation);
         var partitionsWithLeader = topics.Values.Values.SelectMany(topic => topic.Partitions
@@ -189,8 +187,8 @@ internal sealed class QueryView(
             return Error;
         }
 
-        // The node runs other queries, but not this one, and reports no failure. Its part is about to start, or the
-        // node does not respond.
+        // The node runs other queries but not this one, and reports no failure. Either the query is about to start
+        // there, or the node is not responding.
         return "UNRESPONSIVE";
     }
 

@@ -7,7 +7,8 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// The topics that one SELECT or PRINT reads. Its client gets results only as long as the user may read them all.
+/// Tracks the topics that a SELECT or PRINT reads, and stops its results as soon as the user loses read permission on
+/// any of them.
 /// </summary>
 /// <param name="granted">Topics that <see cref="UserPermissions"/> has already allowed for this statement.</param>
 internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<string> granted)
@@ -15,7 +16,8 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
     private ImmutableArray<string> _topics = [.. granted.Distinct()];
 
     /// <summary>
-    /// Adds a source while a pull query is planned. It asks once for each topic, because each decision is audited.
+    /// Authorizes and adds a source during planning. Each topic is checked only once, because every check is written to
+    /// the audit log.
     /// </summary>
     /// <exception cref="RejectedException">The user may not read it.</exception>
     public void Require(Source source)
@@ -37,7 +39,8 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
     }
 
     /// <summary>
-    /// The same results, each checked after it was computed: computing may wait for records that come after a denial.
+    /// Wraps the results so that access is rechecked after each one is computed. Checking beforehand is not enough,
+    /// because the computation may wait for records that are written after access is revoked.
     /// </summary>
     public IAsyncEnumerable<T> Guard<T>(IAsyncEnumerable<T> results) =>
         rights.Caller is null ? results : CheckEachResultAsync(results);
@@ -53,7 +56,8 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
     }
 
     /// <summary>
-    /// Also checks at the end of the results and after an error: both reveal facts about the records.
+    /// Moves to the next result and checks access. The check also runs at the end of the results and after an error,
+    /// because both reveal information about the records.
     /// </summary>
     private async ValueTask<bool> MoveNextAndCheckAsync<T>(IAsyncEnumerator<T> items)
     {

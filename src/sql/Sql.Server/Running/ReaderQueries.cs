@@ -27,7 +27,7 @@ internal sealed class ReaderQueries(
     /// <returns>Null if there is no such query.</returns>
     public DropReport? DroppedBy(string id) => _running.TryGetValue(id, out var query) ? query.Dropped.Report() : null;
 
-    /// <summary>Ends a query as its client would.</summary>
+    /// <summary>Ends a query as if its client had closed it.</summary>
     /// <returns>False if there is no such query.</returns>
     public bool Close(string id)
     {
@@ -65,12 +65,12 @@ internal sealed class ReaderQueries(
         var buffers = new FetchBuffers(budget.Memory);
         budget.Add(buffers.Bytes);
 
-        // One record can have any number of results, as with EXPLODE. The queue is emptied before the next record is
-        // processed.
+        // Reserve memory for the queued rows, because one record can produce any number of them (with EXPLODE, for
+        // example). The queue is drained before the next record is processed.
         var queueGuard = new CallGuard(Growth.None);
         var queuedBytes = 0L;
         var id = string.Create(CultureInfo.InvariantCulture, $"transient_{push.Name}_{Random.Shared.NextInt64()}");
-        var plan = push.Build(id, select, settings, (row, isGone) =>
+        var plan = push.Build(id, select, settings, (row, isTombstone) =>
         {
             if (results.Count == 0)
             {
@@ -79,7 +79,7 @@ internal sealed class ReaderQueries(
 
             queuedBytes += Sizes.Entry + Sizes.Of(row);
             queueGuard.ReserveResultBytes(queuedBytes);
-            results.Enqueue(new ResultRow(row, isGone));
+            results.Enqueue(new ResultRow(row, isTombstone));
         });
         var upstream = await writers.UpstreamOfAsync(plan, cancellation);
         var options = QueryOptions.Of(settings, logs) with
@@ -146,14 +146,15 @@ internal sealed class ReaderQueries(
     }
 
     /// <returns>
-    /// False at the end of the rows, and if the query was closed. Cancellation by the client's own request throws.
+    /// False at the end of the rows, or if the query was ended through <see cref="Close"/>. If the client's request is
+    /// canceled, the exception propagates.
     /// </returns>
     private static async Task<bool> MoveNextAsync(
         QueryDrops drops,
         Func<TaskContext?> task,
         IAsyncEnumerator<ResultRow> rows,
         CancellationToken ending,
-        CancellationToken reader)
+        CancellationToken requestCancellation)
     {
         // Register the listener for each row, because an iterator resumes in its caller's execution context.
         drops.ListenToRows(task);
@@ -161,7 +162,7 @@ internal sealed class ReaderQueries(
         {
             return await rows.MoveNextAsync();
         }
-        catch (OperationCanceledException) when (ending.IsCancellationRequested && !reader.IsCancellationRequested)
+        catch (OperationCanceledException) when (ending.IsCancellationRequested && !requestCancellation.IsCancellationRequested)
         {
             return false;
         }

@@ -4,9 +4,7 @@ using Milena.Http;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>
-/// Statements and inserted rows become records, which have to fit into a request of the node's producer.
-/// </summary>
+/// <summary>Checks that the record for a statement or an inserted row fits into one produce request.</summary>
 internal static class RecordSize
 {
     /// <summary>Bytes reserved for the headers of the batch and of the record.</summary>
@@ -14,8 +12,8 @@ internal static class RecordSize
 
     private static readonly int MaxRequestBytes = new ProducerOptions().MaxRequestBytes;
 
-    /// <param name="what">What the record holds, for the message.</param>
-    /// <exception cref="RejectedException">It does not fit.</exception>
+    /// <param name="what">Names the record's content in the error message, such as "row" or "statement".</param>
+    /// <exception cref="RejectedException">The record is too large.</exception>
     public static void Check(string what, long bytes)
     {
         if (bytes + FramingBytes > MaxRequestBytes)

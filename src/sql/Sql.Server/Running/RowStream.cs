@@ -16,9 +16,12 @@ internal readonly record struct ResultRow(object?[] Values, bool IsGone = false)
 /// <param name="Id">The id by which clients close the query.</param>
 /// <param name="IsPushQuery">True for a push query, whose rows continue as long as the client reads.</param>
 /// <param name="Limit">The number of rows after which a push query ends; null for no limit.</param>
-/// <param name="Rows">Throws an <see cref="SqlException"/> if the query fails.</param>
-/// <param name="Dropped">The records that were left out because of an error, as far as the rows were read.</param>
-/// <param name="Access">Guards the rows. Check it before the client is told of dropped records.</param>
+/// <param name="Rows">The result rows. Enumerating them throws a <see cref="SqlException"/> if the query fails.</param>
+/// <param name="Dropped">Counts the records that have been dropped so far because of errors.</param>
+/// <param name="Access">
+/// The user's read access. It is checked automatically for each row; callers must check it before they report dropped
+/// records.
+/// </param>
 internal sealed record RowStream(
     string Id,
     IReadOnlyList<ResultColumn> Columns,

@@ -5,7 +5,8 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// The throughput of this process's parts of persistent queries, for OpenTelemetry: <c>AddMeter(SqlMetrics.Name)</c>.
+/// Throughput metrics of the persistent queries in this process. To export them with OpenTelemetry, call
+/// <c>AddMeter(SqlMetrics.Name)</c>.
 /// </summary>
 /// <remarks>
 /// The instruments have the names of ksqlDB's <c>ksql-engine-query-stats</c>, with one value for each query instead of

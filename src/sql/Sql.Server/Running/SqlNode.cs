@@ -94,7 +94,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         Engine = new Engine(_host, options.Settings, LoadFunctions(options, _logger), PostgresViews.Instance);
         Readers = new ReaderQueries(client, _host.Writers, _processingLog, _changes.Notify, logs);
         _reader = new PullQueryReader(client) { Memory = options.Memory, MaxCacheBytes = options.MaxColumnCacheBytes };
-        // Compaction may be turned on and off again between two queries.
+        // Evict cached columns whenever a topic's settings change. Checking at query time is not enough, because
+        // compaction may be turned on and off again between two queries.
         options.ObserveTopicSettings(_reader.Cache.Forget);
         Schemas = schemas;
         _connect = new ConnectWorker(options.ConnectUrl, options.ConnectTimeout, options.ConnectHandler);
@@ -132,6 +133,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>The schema registry with the rights of the node.</summary>
     public ISchemaRegistry Schemas { get; }
 
+    /// <summary>The push queries that run on this node.</summary>
     public ReaderQueries Readers { get; }
 
     public TopicPrinter Printer { get; }
@@ -147,7 +149,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>The errors of this node's failed queries that are waiting to restart, by query id.</summary>
     public IReadOnlyDictionary<string, QueryError> Failures => QueryView.FailuresOf(_host);
 
-    /// <summary>What this node's parts of the persistent queries have read and dropped, by query id.</summary>
+    /// <summary>
+    /// The counts of records that the persistent queries have read and dropped on this node, by query ID.
+    /// </summary>
     public IReadOnlyDictionary<string, DropReport> Dropped =>
         _host.Queries.ToDictionary(query => query.Key, query => query.Value.Drops.Counter.Report());
 
@@ -166,14 +170,16 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>
     /// Completes when this node has applied a statement, or one of its queries has started, failed or ended.
     /// </summary>
-    /// <remarks>How far a query has processed its input is the committed offset of its consumer group.</remarks>
+    /// <remarks>
+    /// Processing progress is not signaled. To follow it, read the committed offsets of the query's consumer group.
+    /// </remarks>
     public Task NextChange() => _changes.Next();
 
     /// <summary>
     /// Serves a statement that does not go through the command topic. The response contains only what the user may see.
     /// </summary>
     /// <returns>Null for statements that have no response.</returns>
-    /// <exception cref="RejectedException">The user may not ask that.</exception>
+    /// <exception cref="RejectedException">The user is not authorized to run the statement.</exception>
     /// <inheritdoc cref="StatementResponses.RespondAsync"/>
     public async Task<Entity?> RespondAsync(
         Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
@@ -197,8 +203,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     /// <summary>The lines of EXPLAIN for the sources that a pull query would read through a key index.</summary>
     /// <returns>
-    /// None if the query is not valid as a pull query, or names a source that the user may not see. EXPLAIN has its own
-    /// errors.
+    /// Empty if the query is not a valid pull query or refers to a source that the user may not see. No error is
+    /// thrown, because the main EXPLAIN logic reports errors.
     /// </returns>
     public async Task<IReadOnlyList<string>> ExplainLookupsAsync(
         Select select,
@@ -279,8 +285,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Checks PARTITIONS against an existing topic. Only for new statements: those in a command topic that was taken
-    /// over may have outdated counts.
+    /// Checks PARTITIONS against an existing topic. Only new statements are checked, because statements in a command
+    /// topic taken over from ksqlDB may have outdated counts.
     /// </summary>
     /// <exception cref="SqlException">The topic already exists with a different number of partitions.</exception>
     private void CheckPartitions(Statement statement, Change? change)
@@ -304,9 +310,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Checks a statement, writes it to the topic, and waits until this node has carried it out.</summary>
-    /// <param name="settings">Those that came with the statement.</param>
-    /// <exception cref="RejectedException">The user may not do it.</exception>
+    /// <summary>
+    /// Validates a statement, writes it to the command topic, and waits until this node has applied it.
+    /// </summary>
+    /// <param name="settings">The settings that the client sent with the statement.</param>
+    /// <exception cref="RejectedException">The user is not authorized to run the statement.</exception>
     /// <exception cref="SqlException">The statement is invalid. It is not written.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<Outcome> SubmitAsync(
@@ -353,10 +361,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var plan = SavedPlan.Write(change);
             RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
             ThrowIfStatementsAreLost();
-            var endedBefore = _host.Ending;
+            var earlierStopTasks = _host.Ending;
             var number =
                 (await _commandTopic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
-            // Otherwise the outcome would be that of a lost statement with the same offset.
+            // Check again. If the topic was truncated, this offset may have been reused, and the outcome stored for it
+            // would belong to a lost statement.
             ThrowIfStatementsAreLost();
             // The statement is written, so the topic must be deleted even if the client stops waiting.
             var deleting = StartTopicDeletion(change, before, number);
@@ -365,7 +374,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 return new Outcome(id, number, Outcome.Queued, "Statement written to command topic");
             }
 
-            queriesStopped = Task.WhenAll(_host.Ending.Except(endedBefore));
+            queriesStopped = Task.WhenAll(_host.Ending.Except(earlierStopTasks));
             await deleting.WaitAsync(cancellation);
             var outcome = GetOutcome(number);
             var warning = Messages.FindWarning(change, before);
@@ -373,14 +382,14 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
         catch (SqlException e) when (statement is DropSource)
         {
-            // The error lists what depends on the source, and that may belong to other users.
+            // The error lists the source's dependents. Hide those that this user may not see.
             throw new SqlException(rights.Conceal(e.Message, Engine.Catalog), e) { State = e.State };
         }
         finally
         {
             _submitLock.Release();
-            // A query that is still stopping would process what the client writes next. One that is stuck does not undo
-            // the statement.
+            // Wait for the queries that this statement stopped, so that they do not process records the client writes
+            // next. A timeout is ignored, because the statement has already been applied.
             await queriesStopped.WaitAsync(_options.ResponseTimeout, cancellation)
                 .ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -433,7 +442,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private Change? PrepareChange(
         Statement statement, Catalog catalog, IReadOnlyDictionary<string, string> settings, UserPermissions rights)
     {
-        // Check rights only now: statements that were in progress may have changed what the names refer to.
+        // Authorize under the submit lock, because a concurrent statement may have changed what the names refer to.
         rights.Check(statement, catalog, Engine.Settings.With(settings));
         QueryOptions.CheckDenyList(settings, Engine.Settings);
         QueryOptions.Check(statement, Engine.Settings.With(settings), catalog);
@@ -560,15 +569,15 @@ internal sealed partial class SqlNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies the next statement. After an error that is local to this node, it is retried and all later ones wait,
-    /// because the other nodes have applied it.
+    /// Applies the next statement from the command topic. If an error is specific to this node, the statement is
+    /// retried and later statements wait. It cannot be skipped, because the other nodes have applied it.
     /// </summary>
     private void OnCommandRecord(ConsumedRecord<string, byte[]> record)
     {
         ThrowIfStatementsAreLost();
         lock (_applyLock)
         {
-            // A mirror writes a statement twice if its work moves to another node at that moment.
+            // Skip duplicates. A mirror may write a statement twice while its work moves to another node.
             var origin = CommandRecord.OriginOf(record);
             var isDuplicate = origin is not null && _mirroredOrigins.Contains(origin);
             if (!isDuplicate)
@@ -598,7 +607,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
     }
 
-    /// <summary>A further statement could build on a stream that no other node, and no later start, knows.</summary>
+    /// <summary>
+    /// Blocks changes after the command topic was truncated. A new statement could depend on a stream that exists only
+    /// in this node's memory, unknown to other nodes and lost at the next restart.
+    /// </summary>
     private void ThrowIfStatementsAreLost()
     {
         if (_hasLostStatements)
@@ -653,8 +665,8 @@ internal sealed partial class SqlNode : IAsyncDisposable
         error is not LaterVersionException && !FailureClassifier.IsTransient(error);
 
     /// <summary>
-    /// Applies one record. It refuses only statements that every node refuses, so that a bad record does not block the
-    /// later ones.
+    /// Applies one record. An error that every node would hit becomes an error outcome, so that a bad record does not
+    /// block later ones. Other errors are thrown, so that the record is retried.
     /// </summary>
     /// <exception cref="Exception">The error is local to this node. Nothing was changed.</exception>
     private Outcome ApplyRecord(ConsumedRecord<string, byte[]> record)

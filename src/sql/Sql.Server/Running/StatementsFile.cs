@@ -131,8 +131,8 @@ internal sealed partial class StatementsFile(
             return await host.AssignIdAndStartOffsetsAsync(query, number, cancellation);
         }
 
-        // No plan is saved here. A view whose plan has changed gets another group, and so cannot go on with state that
-        // has another meaning.
+        // Statements from a file are planned again at every start, so include a hash of the plan in the query ID. If
+        // the plan changes, the view gets a new consumer group and does not reuse incompatible state.
         var sources = $"{string.Join(' ', query.Expected!.Values)} {string.Join(' ', view.Partitions.Values)}";
         var plan = $"{view.Version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
         var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);

@@ -4,12 +4,13 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// What the persistent queries of this node have read from each topic and written to it, by the names of ksqlDB.
+/// Per-topic counts of the records that this node's persistent queries have read and written, under ksqlDB's metric
+/// names.
 /// </summary>
 internal static class TopicStatistics
 {
     /// <param name="node">The address of this node.</param>
-    /// <returns>By topic. Counts of zero are left out.</returns>
+    /// <returns>The metrics by topic. Counters that are zero are omitted.</returns>
     public static IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Of(
         IEnumerable<PersistentQuery> queries, string node)
     {

@@ -8,19 +8,20 @@ using Milena.Streams;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// The persistent queries that write or have written each topic. Windows and joins over such a topic wait for them.
-/// Thread-safe.
+/// Tracks which persistent queries write, or once wrote, to each topic, so that windows and joins over a topic can wait
+/// for those queries to catch up. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Every node applies all statements, so every node knows all writers. An ended query is kept, because its records are.
+/// Every node applies all statements, so every node knows all writers. A terminated query stays listed, because its
+/// records remain in the topic.
 /// </remarks>
 internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
 {
-    /// <summary>By query id and topic.</summary>
+    /// <summary>The writers, by query ID and output topic.</summary>
     private readonly ConcurrentDictionary<(string Query, string Topic), Writer> _writers = [];
     private readonly ChangeSignal _changed = new();
 
-    /// <summary>Call it before the query starts.</summary>
+    /// <summary>Registers a query as a writer of its output topic. Call this before the query starts.</summary>
     public void Add(Plan plan)
     {
         var running =
@@ -30,7 +31,10 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         _changed.Notify();
     }
 
-    /// <summary>Call it for a query that was paused or terminated. No window waits for its unread input.</summary>
+    /// <summary>
+    /// Marks a paused or terminated query as not running, so that downstream windows stop waiting for its unprocessed
+    /// input.
+    /// </summary>
     public void Release(string query)
     {
         foreach (var (key, writer) in _writers.Where(entry => entry.Key.Query == query))
@@ -38,11 +42,12 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
             _writers[key] = writer with { Running = null };
         }
 
-        // This may have broken a cycle of queries. The remaining ones must then wait for their writers.
+        // Stopping a query may break a cycle. The remaining queries of that cycle must then start waiting for their
+        // writers.
         _changed.Notify();
     }
 
-    /// <summary>Call it for a topic that is deleted.</summary>
+    /// <summary>Removes the stopped writers of a deleted topic.</summary>
     public void Forget(string topic)
     {
         foreach (var entry in _writers.Where(entry => entry.Key.Topic == topic && entry.Value.Running is null))
@@ -52,9 +57,12 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
     }
 
     /// <summary>
-    /// Finds the input streams of a query's windows and joins that interleave results of several tasks.
+    /// Finds the input streams for whose writers a query's windows and joins must wait: those in which the output of
+    /// several tasks is interleaved.
     /// </summary>
-    /// <remarks>A single task writes in the order of its input, so a query treats it like any producer.</remarks>
+    /// <remarks>
+    /// A single task preserves the order of its input, so its output is treated like that of any ordinary producer.
+    /// </remarks>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<Upstream> UpstreamOfAsync(Plan plan, CancellationToken cancellation)
     {
@@ -63,11 +71,12 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         foreach (var topic in TimedTopic.FindAll(plan.Topology, streams.Select(source => source.Topic))
             .Where(topic => topic.Sink is null))
         {
-            // The queries of a loop would wait for each other for ever.
+            // Skip topics that this query itself feeds, because queries in a cycle would wait for each other forever.
             if (!IsFedBy(topic.Name, plan.Sink.Topic, [])
                 && await HasInterleavedWritersAsync(topic.Name, [], cancellation))
             {
-                // A query gives its results the time of their TIMESTAMP column as timestamp.
+                // Store whether this query's event time equals the record timestamp. It does if the stream has no
+                // TIMESTAMP column, or if every writer takes its record timestamps from that same column.
                 var column = streams.First(source => source.Topic == topic.Name).TimeColumn;
                 topics[topic.Name] = column is null
                     || ListWriters(topic.Name).TrueForAll(writer => writer.TimeColumn == column);
@@ -127,7 +136,7 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         return sources.Any(source => IsFedBy(source, upstreamTopic, visited));
     }
 
-    /// <param name="visited">The topics that were looked at, since INSERT INTO may close a loop.</param>
+    /// <param name="visited">The topics already visited. INSERT INTO can create cycles.</param>
     private async Task<bool> HasInterleavedWritersAsync(
         string topic, HashSet<string> visited, CancellationToken cancellation)
     {
@@ -150,7 +159,7 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
 
         foreach (var source in writer.Sources)
         {
-            // A topic that is gone may have had several partitions.
+            // Assume that a deleted topic had several partitions.
             var hasOnePartition = found.Values.TryGetValue(source, out var description)
                 && description.Partitions.Count <= 1;
             if (!hasOnePartition || await HasInterleavedWritersAsync(source, visited, cancellation))

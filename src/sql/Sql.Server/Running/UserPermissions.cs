@@ -7,10 +7,12 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// What a user may do through SQL: the same as its topic rights allow a Kafka client. Statements run with the rights of
-/// the service, so the user's rights are checked first.
+/// Authorizes a user's SQL statements with the same topic ACLs that apply to a Kafka client. Statements execute with
+/// the service's permissions, so the user's permissions must be checked beforehand.
 /// </summary>
-/// <param name="caller">Null where clients need not log in: they may do everything.</param>
+/// <param name="caller">
+/// The authenticated user; null if authentication is disabled, in which case everything is allowed.
+/// </param>
 internal sealed class UserPermissions(HttpCaller? caller)
 {
     public HttpCaller? Caller => caller;
@@ -19,7 +21,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// Checks any statement except SELECT, PRINT and INSERT VALUES. The right to create a topic is checked at its
     /// creation, in <see cref="UserHost"/>.
     /// </summary>
-    /// <param name="settings">Those that the statement is carried out with.</param>
+    /// <param name="settings">The settings with which the statement will run.</param>
     /// <exception cref="RejectedException">The user may not do what the statement does.</exception>
     /// <exception cref="SqlException">The statement names a stream or table that does not exist.</exception>
     public void Check(Statement statement, Catalog catalog, SqlSettings settings)
@@ -45,7 +47,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
                 Require(Operation.Write, QueryCreation.GetSinkTopic(create, settings));
                 break;
             case CreateView create:
-                // Its sources are checked while it is planned.
+                // The view's sources are authorized during planning.
                 Require(Operation.Write, new ViewProperties(create).GetSinkTopic(settings));
                 break;
             case RefreshView refresh:
@@ -98,7 +100,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
     }
 
     /// <summary>
-    /// Checks the sources of a query for ksqlDB's planner. FROM and JOIN are enough, because it takes no subqueries.
+    /// Checks read access to the sources of a ksqlDB query. Checking FROM and JOIN is sufficient, because that planner
+    /// does not support subqueries.
     /// </summary>
     /// <exception cref="RejectedException">The user may not read all that the query reads.</exception>
     /// <exception cref="SqlException">The query names a stream or table that does not exist.</exception>
@@ -115,7 +118,10 @@ internal sealed class UserPermissions(HttpCaller? caller)
         }
     }
 
-    /// <summary>Checks the right to end a push query. Only its own user and operators have it.</summary>
+    /// <summary>
+    /// Checks that the caller may close a push query. The query's owner may, as may operators (users with Alter on the
+    /// cluster).
+    /// </summary>
     /// <param name="user">The user that started the query.</param>
     /// <exception cref="RejectedException">
     /// The query belongs to another user, and the caller is not an operator.
@@ -128,7 +134,9 @@ internal sealed class UserPermissions(HttpCaller? caller)
         }
     }
 
-    /// <summary>Checks a topic whose name the user has given.</summary>
+    /// <summary>
+    /// Authorizes an operation on a topic that the user named explicitly, so the error may repeat the name.
+    /// </summary>
     /// <exception cref="RejectedException">The user is denied this operation, or Describe, on the topic.</exception>
     public void Require(Operation operation, string topic)
     {
@@ -141,7 +149,10 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <summary>
     /// Checks the topic of a stream or table. The error names that topic only if the user may see it.
     /// </summary>
-    /// <param name="shownAs">How the user has referred to the source; null for by its name.</param>
+    /// <param name="shownAs">
+    /// The name to use for the source in the error, such as the query ID that the user gave; null for the source's
+    /// name.
+    /// </param>
     /// <exception cref="RejectedException">The user is denied this operation, or Describe, on the topic.</exception>
     public void Require(Operation operation, Source source, string? shownAs = null)
     {
@@ -210,8 +221,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
     public bool MaySee(Plan query) => query.Sink.Topic.Length > 0 ? MaySee(query.Sink.Topic) : MaySeeSources(query);
 
     /// <summary>
-    /// The streams, tables and queries that the user may know of. A statement that reads any other source is left
-    /// empty.
+    /// Returns the catalog with only the streams, tables and queries that the user may see. Statement text that refers
+    /// to a hidden source is blanked.
     /// </summary>
     public Catalog FilterVisible(Catalog catalog)
     {
@@ -235,10 +246,15 @@ internal sealed class UserPermissions(HttpCaller? caller)
 
     public bool MaySeeSources(Plan query) => query.Sources.All(source => MaySee(source.Topic));
 
-    /// <summary>The whole catalog, which suggests for a mistyped name only what the user may know of.</summary>
+    /// <summary>
+    /// Returns the full catalog for name resolution, with "did you mean" suggestions limited to sources that the user
+    /// may see.
+    /// </summary>
     public Catalog ForLookups(Catalog catalog) => catalog with { MaySuggest = source => MaySee(source.Topic) };
 
-    /// <summary>A message that lists streams, tables or queries, without those that the user may not know of.</summary>
+    /// <summary>
+    /// Replaces the names of streams, tables and queries that the user may not see with "(hidden)" in a message.
+    /// </summary>
     public string Conceal(string message, Catalog catalog)
     {
         var hiddenSources = catalog.Sources.Values.Where(source => !MaySee(source.Topic)).Select(source => source.Name);
@@ -274,7 +290,10 @@ internal sealed class UserPermissions(HttpCaller? caller)
         return inputNames.All(name => catalog.Sources.TryGetValue(name, out var input) && MaySee(input.Topic));
     }
 
-    /// <summary>Kafka's clients need Describe too. Only a rule that denies it makes a difference here.</summary>
+    /// <summary>
+    /// Returns the denied operation, or null if access is allowed. Describe is also required, as it is for Kafka
+    /// clients; that check fails only if an ACL explicitly denies Describe.
+    /// </summary>
     private Operation? FindDeniedOperation(Operation operation, string topic)
     {
         if (caller is null)
@@ -297,8 +316,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
         new(HttpAccess.Forbidden, $"Authorization denied to {operation} on topic(s): [{topic}]");
 
     /// <summary>
-    /// Changing a stream or table needs Write on its topic, because other users depend on it. Operators need only Alter
-    /// on the cluster, so that they can stop what harms it.
+    /// Checks that the user may change a stream or table. This requires Write on its topic, because other users depend
+    /// on the source. Alter on the cluster also suffices, so that operators can stop harmful queries.
     /// </summary>
     /// <param name="source">Null if the source does not exist; the statement's own checks report that.</param>
     private void CheckMayChange(Source? source, string? shownAs = null)

@@ -3,7 +3,7 @@ using Milena.Sql.Server.Entities;
 
 namespace Milena.Sql.Server.Running;
 
-/// <summary>The topics and queries that a user may know of.</summary>
+/// <summary>Filters topic and query information down to what a user may see.</summary>
 internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermissions rights, Catalog catalog)
     : IQueryView, ITopicView
 {
@@ -14,7 +14,10 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermis
 
     public Task RefreshAsync(CancellationToken cancellation) => queries.RefreshAsync(cancellation);
 
-    /// <remarks>Errors and the causes of dropped records name a query's sources and their columns.</remarks>
+    /// <remarks>
+    /// If the user may not see all of the query's sources, error messages and drop causes are hidden, because they name
+    /// sources and columns.
+    /// </remarks>
     public QueryStatus? StatusOf(string query)
     {
         var status = queries.StatusOf(query);

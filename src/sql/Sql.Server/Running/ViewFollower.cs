@@ -9,23 +9,24 @@ namespace Milena.Sql.Server.Running;
 
 /// <summary>Serves <c>SELECT * FROM view EMIT CHANGES</c>: the current rows, and then their changes.</summary>
 /// <remarks>
-/// A topology would begin with every earlier version of each row that compaction has not removed yet.
+/// The view's topic is read directly. A regular push query would first emit every old version of each row that
+/// compaction has not removed yet.
 /// </remarks>
-/// <param name="view">A table that only its query writes.</param>
-/// <param name="reserve">Counts the bytes of the rows that are kept.</param>
+/// <param name="view">A table whose topic is written only by the view's query.</param>
+/// <param name="reserve">Reserves memory for the buffered rows. A negative amount releases memory.</param>
 internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOptions options, Action<long> reserve)
 {
     private readonly RowFormat _keyFormat = view.CreateKeyFormat();
     private readonly RowFormat _valueFormat = view.CreateValueFormat();
 
     /// <summary>
-    /// The current rows, collected until the end of the topic is reached. A view without key columns keeps them
-    /// afterwards, because its tombstones do not contain the values of the deleted row.
+    /// The current rows, buffered until the initial end of the topic is reached. For a view without key columns they
+    /// are kept after that, because retracting a row requires its old values, which a tombstone does not contain.
     /// </summary>
     private readonly Dictionary<SqlKey, byte[]> _rows = [];
 
-    /// <param name="ranges">The records that exist.</param>
-    /// <returns>As <see cref="PushPlan.Columns"/> describes them.</returns>
+    /// <param name="ranges">The offset ranges of the records that existed when the query started.</param>
+    /// <returns>Rows with the columns of <see cref="PushPlan.Columns"/>.</returns>
     public async IAsyncEnumerable<ResultRow> ReadAsync(
         Dictionary<TopicPartition, (long From, long End)> ranges,
         [EnumeratorCancellation] CancellationToken cancellation)
@@ -83,7 +84,7 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
     private static long EstimateSize(byte[] key, byte[]? value) =>
         value is null ? 0 : (3L * Sizes.Entry) + key.Length + value.Length;
 
-    /// <returns>The value that the key had.</returns>
+    /// <returns>The key's previous value, if any.</returns>
     private byte[]? ReplaceRow(byte[] key, byte[]? value)
     {
         var id = new SqlKey([key]);
@@ -97,6 +98,9 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         return old;
     }
 
+    /// <param name="copies">
+    /// 1 for an added row and -1 for a retracted row. A view without key columns reports this as its last column.
+    /// </param>
     private ResultRow DecodeRow(byte[] key, byte[]? value, long copies)
     {
         try

@@ -5,9 +5,10 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Serves REFRESH MATERIALIZED VIEW: waits until a view's topic has the results of all records that existed.
+/// Implements REFRESH MATERIALIZED VIEW: waits until the view reflects all input records that existed when the refresh
+/// began.
 /// </summary>
-/// <remarks>It judges by committed offsets, so it works whichever nodes run the query.</remarks>
+/// <remarks>Progress is read from committed offsets, so it does not matter which nodes run the query.</remarks>
 internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHost host)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
@@ -15,7 +16,7 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
     private readonly ViewTopics _topics = new(client);
     private readonly HashSet<string> _visitedViews = [];
 
-    /// <summary>Waits for the views that it reads first.</summary>
+    /// <summary>Waits until the view is up to date, after first waiting for any views that it reads.</summary>
     /// <exception cref="SqlException">There is no such view, or one of the queries does not run.</exception>
     public Task WaitAsync(string name, CancellationToken cancellation) =>
         WaitAsync(GetRunningQuery(name, name), name, cancellation);
@@ -35,7 +36,8 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
         var sourceRanges = await _topics.FetchOffsetRangesAsync(sourceTopics, isStable: true, cancellation);
         await WaitUntilProcessedAsync(plan, sourceRanges, requestedView, cancellation);
 
-        // Each round moves the results through at least one more repartition topic.
+        // Records may pass through several repartition topics in sequence. Each iteration waits for at least one more
+        // hop, so one iteration per internal topic is enough.
         var internalTopics = plan.Topology.InternalTopics.Keys.Select(topic => $"{group}-{topic}").ToList();
         for (var round = 0; round < internalTopics.Count && plan.Sources.Count > 0; round++)
         {
@@ -43,7 +45,7 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
             await WaitUntilProcessedAsync(plan, ranges, requestedView, cancellation);
         }
 
-        // The offsets of a transaction may be visible before its records.
+        // A transaction's committed offsets may become visible before its output records do.
         await WaitForOpenTransactionsAsync(plan.Sink.Topic, cancellation);
     }
 
@@ -65,7 +67,8 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
                 unread[partition] = (Math.Max(range.From, committedOffset), range.End);
             }
 
-            // Without offsets the query has not run yet, and lacks its internal topics and such rows as a count of 0.
+            // No committed offsets means that the query has not run yet. Keep waiting even if the input is empty,
+            // because the query must still create its internal topics and initial rows, such as a count of 0.
             var hasRun = ranges.Count == 0 || committed.Count > 0;
             if (hasRun && !await _topics.HasRecordsAsync(unread, cancellation))
             {
@@ -97,7 +100,10 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
         }
     }
 
-    /// <param name="requestedView">The view that the user has named, and may know of.</param>
+    /// <param name="requestedView">
+    /// The view named in the statement. Errors mention only this view, because the user may not be allowed to see the
+    /// views that it reads.
+    /// </param>
     private Plan GetRunningQuery(string name, string requestedView)
     {
         if (name != requestedView && !engine.Queries.Any(query => query.Sink.Name == name))

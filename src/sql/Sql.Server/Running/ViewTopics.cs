@@ -5,17 +5,22 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.Server.Running;
 
 /// <summary>
-/// Checks that the topic, the state and the offsets of a view belong together. Other queries pass unchanged.
+/// Checks that a view's output topic, state and committed offsets are consistent with each other. Queries that are not
+/// views are ignored.
 /// </summary>
-/// <remarks>A view writes only what changes. If its rows and its state differ once, it stays wrong.</remarks>
+/// <remarks>
+/// A view writes only changes. If its output and its state ever diverge, the output stays wrong permanently.
+/// </remarks>
 internal sealed class ViewTopics(MilenaClient client)
 {
     private const int MaxLookups = 50;
 
     private static readonly TimeSpan LookupInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Checks the topic of a new view, if it has existed before.</summary>
-    /// <exception cref="SqlException">It has records, or would lose rows.</exception>
+    /// <summary>
+    /// If a new view is to use an existing topic, checks that the topic is empty and correctly configured.
+    /// </summary>
+    /// <exception cref="SqlException">The topic has records, or its settings could cause rows to be lost.</exception>
     public async Task CheckUnusedAsync(AddQuery query, CancellationToken cancellation)
     {
         if (query.AdoptedSettings is not { } requiredSettings)
@@ -42,8 +47,8 @@ internal sealed class ViewTopics(MilenaClient client)
     }
 
     /// <summary>
-    /// Gives a new view start offsets in all its topics. It commits them even before the first record, so a view that
-    /// has run always has offsets.
+    /// Assigns a new view explicit start offsets in all of its input topics. The view commits these offsets before it
+    /// processes any record, so a view that has ever run has committed offsets. Data loss detection relies on this.
     /// </summary>
     public async Task<AddQuery> AssignStartOffsetsAsync(AddQuery query, CancellationToken cancellation)
     {
@@ -67,8 +72,8 @@ internal sealed class ViewTopics(MilenaClient client)
         return query with { Begins = begins, View = query.View with { TopicId = sinkTopicId } };
     }
 
-    /// <summary>Called before each start of a query.</summary>
-    /// <exception cref="SqlException">A part of the view is lost.</exception>
+    /// <summary>Checks that a view has lost none of its data. Called each time a query starts.</summary>
+    /// <exception cref="SqlException">A topic or the committed offsets of the view have been lost.</exception>
     public async Task CheckIntactAsync(Plan plan, string group, CancellationToken cancellation)
     {
         if (plan.View is not null && await FindDataLossAsync(plan, group, cancellation) is { } loss)
@@ -79,9 +84,11 @@ internal sealed class ViewTopics(MilenaClient client)
     }
 
     /// <summary>
-    /// Whether committed records lie in any of these ranges. It waits for open transactions within them.
+    /// Whether any of the ranges contains a committed record. Waits for open transactions in the ranges to finish.
     /// </summary>
-    /// <remarks>Offsets alone do not show that: they also count transaction markers and aborted records.</remarks>
+    /// <remarks>
+    /// The records must be read, because transaction markers and aborted records also occupy offsets.
+    /// </remarks>
     public async Task<bool> HasRecordsAsync(
         IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
@@ -107,8 +114,10 @@ internal sealed class ViewTopics(MilenaClient client)
         return false;
     }
 
-    /// <summary>For each partition, the range from its start to its end.</summary>
-    /// <param name="isStable">Whether it ends before open transactions.</param>
+    /// <summary>Fetches the start and end offsets of each partition of the topics.</summary>
+    /// <param name="isStable">
+    /// Whether each range ends at the last stable offset rather than at the high watermark.
+    /// </param>
     public async Task<Dictionary<TopicPartition, (long From, long End)>> FetchOffsetRangesAsync(
         IEnumerable<string> topics, bool isStable, CancellationToken cancellation)
     {
@@ -127,7 +136,9 @@ internal sealed class ViewTopics(MilenaClient client)
     private async Task<bool> HasRecordsAsync(string topic, CancellationToken cancellation) =>
         await HasRecordsAsync(await FetchOffsetRangesAsync([topic], isStable: true, cancellation), cancellation);
 
-    /// <summary>Asks several times, because not every broker knows a new topic at once.</summary>
+    /// <summary>
+    /// Looks up a topic's ID, with retries because a new topic's metadata takes time to reach every broker.
+    /// </summary>
     /// <returns>Null if the topic does not exist.</returns>
     private async Task<Guid?> FindTopicIdAsync(string topic, CancellationToken cancellation)
     {
@@ -148,7 +159,8 @@ internal sealed class ViewTopics(MilenaClient client)
 
     private async Task<string?> FindDataLossAsync(Plan plan, string group, CancellationToken cancellation)
     {
-        // A backup and a mirror copy rows, state and offsets at different moments.
+        // A different topic ID may mean a copy made by a backup or mirror. Such a copy is unusable, because rows, state
+        // and offsets are copied at different times.
         var sinkId = await FindTopicIdAsync(plan.Sink.Topic, cancellation);
         var isSinkReplaced = plan.View!.TopicId is { } savedSinkId && savedSinkId != sinkId;
         if (sinkId is null || isSinkReplaced)
@@ -160,7 +172,8 @@ internal sealed class ViewTopics(MilenaClient client)
             .Select(store => $"{group}-{store.Key}-changelog")
             .ToList();
         var sources = plan.Sources.Select(source => source.Topic).Distinct().ToList();
-        // Offsets come first: whatever was created before they were committed must exist afterwards.
+        // Read the offsets before describing the topics. Changelogs are created before the first commit, so if offsets
+        // exist, a changelog that is missing afterwards must have been deleted.
         var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);
         var found = await client.Admin.DescribeTopicsAsync([.. changelogs, .. sources], cancellation: cancellation);
         if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)

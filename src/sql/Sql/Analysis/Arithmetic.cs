@@ -1,9 +1,11 @@
 namespace Milena.Sql.Analysis;
 
+/// <summary>Compiles the arithmetic operators of the ksqlDB dialect.</summary>
 internal static class Arithmetic
 {
+    /// <param name="sign">The operator: +, -, *, / or %.</param>
     /// <param name="rejectsNull">Whether a null operand throws; otherwise the result is null.</param>
-    /// <param name="isRounded">As <see cref="Parsing.Binary.IsRounded"/>.</param>
+    /// <param name="isRounded">See <see cref="Parsing.Binary.IsRounded"/>.</param>
     /// <exception cref="SqlException">The types have no such operation.</exception>
     public static Compiled Compile(
         string sign, Compiled left, Compiled right, bool rejectsNull = false, bool isRounded = false)
@@ -75,7 +77,7 @@ internal static class Arithmetic
         return operand.Type is DecimalType ? operand : operand.As(Casts.AsDecimal(operand.Type!));
     }
 
-    private static SqlType InferResultType(string sign, SqlType left, SqlType right)
+    private static SqlType InferResultType(string operation, SqlType left, SqlType right)
     {
         if (left == SqlType.Double || right == SqlType.Double)
         {
@@ -89,13 +91,13 @@ internal static class Arithmetic
 
         var x = Casts.AsDecimal(left);
         var y = Casts.AsDecimal(right);
-        var scale = sign switch
+        var scale = operation switch
         {
             "*" => x.Scale + y.Scale,
             "/" => Math.Max(6, x.Scale + y.Precision + 1),
             _ => Math.Max(x.Scale, y.Scale),
         };
-        var digitsBeforePoint = sign switch
+        var digitsBeforePoint = operation switch
         {
             "*" => x.Precision + y.Precision + 1 - scale,
             "/" => x.Precision - x.Scale + y.Scale,
@@ -105,8 +107,8 @@ internal static class Arithmetic
         return new DecimalType(digitsBeforePoint + scale, scale);
     }
 
-    private static T Calculate<T>(string sign, T left, T right)
-        where T : System.Numerics.INumber<T> => sign switch
+    private static T Calculate<T>(string operation, T left, T right)
+        where T : System.Numerics.INumber<T> => operation switch
         {
             "+" => left + right,
             "-" => left - right,

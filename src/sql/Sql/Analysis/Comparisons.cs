@@ -2,6 +2,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
+/// <summary>Compiles the comparison operators of the ksqlDB dialect.</summary>
 internal static class Comparisons
 {
     /// <summary>
@@ -30,10 +31,11 @@ internal static class Comparisons
         var compare = type == SqlType.Double
             ? CreateDoubleComparer(sign, left.Type, right.Type)
             : CreateValueComparer(sign);
-        // A DOUBLE beside a DECIMAL is compared by its digits, and needs no cast.
+        // When a DOUBLE is compared with a DECIMAL, the comparer converts the double to a decimal, so neither operand
+        // is cast.
         var hasDecimal = left.Type is DecimalType || right.Type is DecimalType;
-        var comparesDigits = type == SqlType.Double && hasDecimal;
-        if (!comparesDigits)
+        var comparesAsDecimals = type == SqlType.Double && hasDecimal;
+        if (!comparesAsDecimals)
         {
             left = left.As(type);
             right = right.As(type);
@@ -78,7 +80,7 @@ internal static class Comparisons
         }
     }
 
-    private static Func<object, object, bool> CreateValueComparer(string sign) => sign switch
+    private static Func<object, object, bool> CreateValueComparer(string comparison) => comparison switch
     {
         "=" or "IS NOT DISTINCT" => Values.AreEqual,
         "<>" => (x, y) => !Values.AreEqual(x, y),
@@ -89,15 +91,15 @@ internal static class Comparisons
     };
 
     /// <summary>Compares doubles. NaN is not less than, greater than or equal to any value.</summary>
-    private static Func<object, object, bool> CreateDoubleComparer(string sign, SqlType left, SqlType right)
+    private static Func<object, object, bool> CreateDoubleComparer(string comparison, SqlType left, SqlType right)
     {
         if (left is DecimalType || right is DecimalType)
         {
-            var compare = CreateValueComparer(sign);
+            var compare = CreateValueComparer(comparison);
             return (x, y) => compare(ToDecimal(x), ToDecimal(y));
         }
 
-        return sign switch
+        return comparison switch
         {
             "=" or "IS NOT DISTINCT" => (x, y) => (double)x == (double)y,
             "<>" => (x, y) => (double)x < (double)y || (double)x > (double)y,

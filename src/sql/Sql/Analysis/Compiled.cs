@@ -4,23 +4,23 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Analysis;
 
 /// <summary>A compiled expression: its type, and a function that evaluates it.</summary>
-/// <param name="Type">Null for NULL.</param>
-/// <param name="Evaluate">Gets the values of the scope's columns.</param>
+/// <param name="Type">The result type; null for an untyped NULL.</param>
+/// <param name="Evaluate">Computes the result from a row that holds the values of the scope's columns.</param>
 internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate)
 {
     /// <summary>
-    /// Whether the value is the same for all rows, so that it can be evaluated without one. ksqlDB's dialect never sets
-    /// it.
+    /// Whether the value is the same for all rows, so that it can be evaluated without a row. Always false in the
+    /// ksqlDB dialect.
     /// </summary>
     public bool IsConstant { get; init; }
 
     /// <summary>
-    /// Gives a type to a quoted literal, NULL or parameter of PostgreSQL's dialect, which takes the type that its place
-    /// needs.
+    /// Compiles an untyped expression as the given type; null if the expression is already typed. In the PostgreSQL
+    /// dialect, string literals, NULL and parameters are untyped and take their type from the context.
     /// </summary>
     public Func<SqlType, Compiled>? Typed { get; init; }
 
-    /// <summary>The expression, for naming its columns when it fails. Null where that is not needed.</summary>
+    /// <summary>The original expression, used to name its columns in error reports; null if it is not needed.</summary>
     public Expression? Source { get; init; }
 
     public bool IsUntyped => Typed is not null;
@@ -46,7 +46,7 @@ internal sealed record Compiled(SqlType? Type, Func<object?[], object?> Evaluate
         return new Compiled(type, row => Evaluate(row) is { } value ? cast(value) : null);
     }
 
-    /// <summary>Keeps the size of the expression's largest value reserved.</summary>
+    /// <summary>Wraps the expression so that memory stays reserved for the largest value it has produced.</summary>
     public Compiled WithMemoryReservation()
     {
         var guard = new CallGuard(Growth.None);

@@ -2,9 +2,12 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>A placeholder that the planner substitutes for an expression that it computes in a special way.</summary>
-/// <param name="Text">Equal for equivalent expressions.</param>
-/// <param name="Compile">Receives the compiled arguments.</param>
+/// <summary>
+/// An expression node with custom compilation logic. The planner substitutes it for an expression that needs special
+/// handling.
+/// </summary>
+/// <param name="Text">Identifies the computation. Equivalent expressions must have the same text.</param>
+/// <param name="Compile">Builds the compiled expression from the compiled arguments.</param>
 internal sealed record Computed(
     string Text, IReadOnlyList<Expression> Arguments, Func<IReadOnlyList<Compiled>, Compiled> Compile) : Expression
 {

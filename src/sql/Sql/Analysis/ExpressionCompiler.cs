@@ -23,7 +23,8 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     {
         StatementBudget.Step(Sizes.PlanNode);
         var compiled = CompileNode(expression);
-        // A constructor only refers to its parts, but each reference becomes a copy when the value is written.
+        // Reserve the full size of a constructed ARRAY, MAP or STRUCT. It holds only references to its elements, but
+        // each element is copied when the value is serialized.
         return expression is ArrayOf or MapOf or StructOf ? compiled.WithMemoryReservation() : compiled;
     }
 
@@ -40,7 +41,7 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
                 arithmetic.Operator,
                 Compile(arithmetic.Left),
                 Compile(arithmetic.Right),
-                isLambda,
+                rejectsNull: isLambda,
                 arithmetic.IsRounded),
         Binary comparison => CompileComparison(comparison),
         Between between => Compile(
@@ -169,7 +170,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return entries.GetValueOrDefault(key);
     });
 
-    /// <summary>Counts from 1, and from the end where the number is negative.</summary>
+    /// <summary>
+    /// Returns the item at a one-based position, or null if it is out of range. A negative position counts from the
+    /// end.
+    /// </summary>
     private static object? GetArrayItem(IList items, int number)
     {
         var index = number < 0 ? items.Count + number : number - 1;
@@ -178,7 +182,10 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
 
     private Compiled CompileColumn(int index) => new(scope.Columns[index].Type, row => row[index]);
 
-    /// <summary>A comparison with null is false, so its negation is true. NOT of a null value is null.</summary>
+    /// <summary>
+    /// Compiles NOT. NOT NULL is null, but a comparison with null yields false in this dialect, so negating that
+    /// comparison yields true.
+    /// </summary>
     private Compiled CompileNot(Unary not)
     {
         var value = CompileBoolean(not.Operand, "NOT");

@@ -2,7 +2,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Compiles expressions over the columns of one scope, with the meanings of one dialect.</summary>
+/// <summary>Compiles expressions against the columns of a scope, using the semantics of one dialect.</summary>
 internal interface IExpressionCompiler
 {
     /// <exception cref="SqlException">The expression is invalid for these columns.</exception>

@@ -84,7 +84,7 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         var parameters = lambda.Parameters.Select(
             (name, index) => new ScopeColumn(null, name, Signature.Bind(type.Parameters[index], typeBindings)))
             .ToList();
-        // Parameters hide columns of their names.
+        // Lambda parameters shadow columns with the same name.
         var outerColumns = scope.Columns
             .Select(column => lambda.Parameters.Contains(column.Name) ? column with { Name = "" } : column);
         var lambdaScope = new Scope([.. outerColumns, .. parameters]);
@@ -115,7 +115,9 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
         return new Compiled(type, row => (Func<object?[], object?>)(values => body.Evaluate([.. row, .. values])));
     }
 
-    /// <summary>Whether values of one type can become another without losing digits.</summary>
+    /// <summary>
+    /// Whether <paramref name="type"/> can hold values of <paramref name="given"/> without losing digits.
+    /// </summary>
     private static bool CanHold(SqlType type, SqlType given) => (type, given) switch
     {
         (DecimalType left, DecimalType right) => right.Scale <= left.Scale,
@@ -124,8 +126,8 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
     };
 
     /// <summary>
-    /// A wider type that holds both types. A decimal gets the maximum precision, because a sum needs more digits with
-    /// each item.
+    /// Finds a type that can hold both types. A decimal is widened to the maximum precision, because an accumulated sum
+    /// may need more digits with every item.
     /// </summary>
     private static SqlType? FindWiderType(SqlType type, SqlType given)
     {

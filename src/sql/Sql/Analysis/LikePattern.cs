@@ -6,7 +6,7 @@ namespace Milena.Sql.Analysis;
 /// <summary>Compiles LIKE. In a pattern, % matches any string and _ matches any character.</summary>
 internal static class LikePattern
 {
-    /// <summary>What a wildcard takes in a parsed regular expression.</summary>
+    /// <summary>The estimated memory that one wildcard adds to the regex.</summary>
     private const long WildcardBytes = 2048;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
@@ -19,8 +19,8 @@ internal static class LikePattern
             throw new SqlException($"LIKE compares two STRING values, and not {value.Type} and {pattern.Type}.");
         }
 
-        // Cache the pattern and its regex in one object: threads share the cache, and must not pair a pattern with the
-        // regex of another.
+        // Cache the last pattern and its regex in one object. Threads share the cache, and with two variables a thread
+        // could see a pattern together with the wrong regex.
         var cached = new ParsedPattern("", new Regex("^$"));
         var guard = new CallGuard(Growth.None);
         return new Compiled(SqlType.Boolean, row =>

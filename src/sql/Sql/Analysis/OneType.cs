@@ -15,12 +15,12 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
     private const int DecimalPrecision = 28;
 
     /// <summary>
-    /// A value is needed for its type and for its conversion. Compiling it twice would double the work with each nested
-    /// array.
+    /// Caches compiled values. Each is used twice, to infer the type and to convert to it, and compiling it twice would
+    /// double the work at every level of nesting.
     /// </summary>
     private readonly Dictionary<Expression, Compiled> _compiled = new(ReferenceEqualityComparer.Instance);
 
-    /// <returns>A null type where all values are NULL.</returns>
+    /// <returns>The common type and the converted values. The type is null if all values are NULL.</returns>
     /// <exception cref="SqlException">The values have no common type.</exception>
     public (SqlType? Type, List<Compiled> Values) ConvertToCommonType(IReadOnlyList<Expression> values)
     {

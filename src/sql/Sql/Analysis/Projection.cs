@@ -9,7 +9,7 @@ internal sealed record ResultItem(string Name, Expression Value);
 /// <summary>Resolves the select list to result columns, and generates names for unnamed columns.</summary>
 internal static class Projection
 {
-    /// <param name="all">The columns that a star stands for.</param>
+    /// <param name="all">The columns that <c>*</c> expands to.</param>
     /// <exception cref="SqlException">Two columns have one name.</exception>
     public static List<ResultItem> Of(
         IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
@@ -75,7 +75,7 @@ internal static class Projection
         }
     }
 
-    /// <summary>Makes up a name for a column that has none.</summary>
+    /// <summary>Generates a name for a result column that has no alias.</summary>
     public static string GenerateName(Expression value, HashSet<string> usedNames, ref int nextNumber)
     {
         switch (value)

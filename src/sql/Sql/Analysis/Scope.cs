@@ -9,14 +9,20 @@ namespace Milena.Sql.Analysis;
 internal sealed record ScopeColumn(string? Source, string Name, SqlType Type)
 {
     /// <summary>
-    /// Its name in results of PostgreSQL's dialect, where names may repeat; null if a star does not show it.
+    /// The column's name in results of the PostgreSQL dialect, which allows duplicate names; null if <c>*</c> omits the
+    /// column.
     /// </summary>
     public string? Label { get; init; }
 
-    /// <summary>Whether its name alone stands for another column, because USING has merged it.</summary>
+    /// <summary>
+    /// Whether the column must be qualified with its source, because JOIN … USING has given the unqualified name to the
+    /// merged column.
+    /// </summary>
     public bool NeedsSource { get; init; }
 
-    /// <summary>Whether it is part of the key of a table, which determines the other columns of its source.</summary>
+    /// <summary>
+    /// Whether the column is part of a table's primary key, on which the table's other columns functionally depend.
+    /// </summary>
     public bool IsKey { get; init; }
 
     public bool IsNamedBy(ColumnReference reference)
@@ -45,7 +51,7 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
         return found[0];
     }
 
-    /// <summary>The error for a name that stands for no column, or for several.</summary>
+    /// <summary>Creates the error for an unknown or ambiguous column name.</summary>
     public SqlException CreateUnresolvedError(ColumnReference reference)
     {
         var matches = Columns.Where(column => column.IsNamedBy(reference)).ToList();

@@ -2,21 +2,26 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Gives NULL and incomplete ARRAY, MAP and STRUCT values the type of their target column or cast.</summary>
-/// <param name="convert">Converts a part that already has a type to its target type.</param>
+/// <summary>
+/// Infers the type of an incomplete value from its target column or cast. Incomplete values are NULL, and ARRAY, MAP or
+/// STRUCT constructors whose type cannot be determined from their elements alone.
+/// </summary>
+/// <param name="convert">Converts an element that already has a type to its target type.</param>
 /// <param name="isCast">Whether a STRUCT may have fields that the type lacks. They are dropped.</param>
 internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bool isCast = false)
 {
-    /// <summary>For INSERT … VALUES: a part is cast, unless that would change it.</summary>
+    /// <summary>
+    /// For INSERT … VALUES: elements are cast, and a number that the target type cannot hold is an error.
+    /// </summary>
     public static TargetTyping OfValues { get; } = new((part, type) => part.As(type, isExact: true));
 
-    /// <summary>For CAST: a part that fails is null, as in any constructor.</summary>
+    /// <summary>For CAST: an element whose conversion fails becomes null, as in any constructor.</summary>
     public static TargetTyping OfCast { get; } = new((part, type) => part.As(type).OrNull(), isCast: true);
 
-    /// <summary>For INSERT INTO … SELECT: only literals are cast, and other parts are at most widened.</summary>
+    /// <summary>For INSERT INTO … SELECT: literals are cast, while other elements may only be widened.</summary>
     public static TargetTyping OfResults { get; } = new(CastLiteralOrWiden);
 
-    /// <returns>An expression of the type; or the same expression, if its type does not depend on its target.</returns>
+    /// <returns>An expression of the target type if the value is incomplete; otherwise the value unchanged.</returns>
     public Expression Apply(Expression value, SqlType type) =>
         IsIncomplete(value, type) ? AssignType(value, type) : value;
 
@@ -63,7 +68,10 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
         return false;
     }
 
-    /// <summary>A NULL among other items takes their type.</summary>
+    /// <summary>
+    /// Whether a list of elements needs the target type. A NULL next to typed elements does not, because it takes their
+    /// type.
+    /// </summary>
     private bool AreIncomplete(IReadOnlyList<Expression> items, SqlType type) =>
         items.All(item => item is Literal { Value: null })
         || items.Any(item => item is not Literal && IsIncomplete(item, type));
@@ -104,7 +112,8 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     private IEnumerable<Expression> AssignFieldTypes(StructOf fields, StructType type)
     {
         ExpressionCompiler.CheckUniqueFieldNames(fields);
-        // The value of a misspelled field would be lost, and the intended field would be null.
+        // Reject unknown fields. Otherwise a misspelled field's value would be dropped silently, leaving the intended
+        // field null.
         var unknownNames = fields.Fields.Select(field => field.Name).Except(type.Fields.Select(field => field.Name));
         if (!isCast && unknownNames.FirstOrDefault() is { } unknown)
         {

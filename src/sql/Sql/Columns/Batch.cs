@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>As <see cref="PullQueries.Split"/>, for rows in batches.</summary>
+/// <summary>The batch counterpart of <see cref="PullQueries.Split"/>.</summary>
 internal delegate Task<IReadOnlyList<IAsyncEnumerable<Batch>>> BatchSplit(
     bool keepsPartitions, CancellationToken cancellation);
 
@@ -13,8 +13,8 @@ internal abstract class Batch
 }
 
 /// <summary>
-/// Rows that take the row path. They are computed as they are read, so errors and dropped records come in the order of
-/// the rows.
+/// A batch that is processed row by row rather than by column. Rows are computed lazily, so errors and dropped records
+/// are reported in row order.
 /// </summary>
 internal sealed class RowBatch(IAsyncEnumerable<object?[]> rows) : Batch
 {
@@ -25,11 +25,16 @@ internal sealed class RowBatch(IAsyncEnumerable<object?[]> rows) : Batch
     public override IAsyncEnumerable<object?[]> ReadRows() => rows;
 }
 
-/// <summary>Rows as columns.</summary>
-/// <param name="columns">Null for a column that is null in all rows. No two share their codes.</param>
+/// <summary>A batch of rows stored by column.</summary>
+/// <param name="columns">
+/// The column vectors; an entry is null if the column is null in every row. Vectors must not share a code array,
+/// because filtering modifies the arrays in place.
+/// </param>
 internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch scratch) : Batch
 {
-    /// <summary>The most rows of a batch. A few columns of this length fit into a core's own cache.</summary>
+    /// <summary>
+    /// The maximum number of rows in a batch, chosen so that a few columns fit into a CPU core's private cache.
+    /// </summary>
     public const int MaxCount = 4096;
 
     public ColumnVector?[] Columns => columns;
@@ -39,11 +44,12 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
     public Scratch Scratch => scratch;
 
     /// <summary>
-    /// The test by which the row path leaves out records before any condition can fail on them; null for none.
+    /// A filter that is applied when the batch is read row by row. It removes rows before any condition is evaluated
+    /// and could fail on them. Null if there is no filter.
     /// </summary>
     public Func<object?[], bool>? Admits { get; set; }
 
-    /// <summary>Converts rows of one width.</summary>
+    /// <summary>Converts rows, which must all have the same length, to columns.</summary>
     public static ColumnBatch Of(List<object?[]> rows, Scratch scratch)
     {
         var columns = new ColumnVector?[rows[0].Length];
@@ -85,6 +91,7 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
         var code = Layout.Null;
         if (value is not null && !layout.TryEncode(value, out code))
         {
+            // The value has no numeric encoding, so store it as entry 0 of an object dictionary.
             layout = default;
             code = 0;
         }
