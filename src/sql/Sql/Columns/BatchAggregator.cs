@@ -4,8 +4,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Columns;
 
 /// <summary>
-/// How the values of an aggregate function can be reduced before its <see cref="Accumulator"/> gets them. Nulls are
-/// left out.
+/// How the input values of an aggregate function can be pre-aggregated before they are passed to its
+/// <see cref="Accumulator"/>. Null values are ignored.
 /// </summary>
 internal enum Reduction
 {
@@ -18,37 +18,41 @@ internal enum Reduction
     Distinct,
 }
 
-/// <param name="Argument">Null in the rows that FILTER leaves out.</param>
+/// <summary>A call of an aggregate function, compiled for column batches.</summary>
+/// <param name="Argument">Computes the argument. It yields null for the rows that FILTER excludes.</param>
 internal sealed record BatchCall(Reduction Reduction, VectorFunction Argument);
 
-/// <summary>Adds the batches of one reader to the accumulators of the row path, which compute the results.</summary>
+/// <summary>
+/// Aggregates the column batches of one reader. It feeds the same accumulators as row-by-row evaluation (the row path),
+/// and those accumulators compute the final results.
+/// </summary>
 /// <remarks>
 /// Counts, and the sums and extremes of exact numbers, are kept in arrays until <see cref="Flush"/>. Sums have 128
 /// bits, and cannot overflow. Other values, such as floating-point numbers, reach their accumulators one by one, in the
 /// order of the rows.
 /// </remarks>
-/// <param name="statesOf">Finds or begins the accumulators of a key, which it may keep.</param>
+/// <param name="getAccumulators">Gets or creates the accumulators of a group key. It may retain the key array.</param>
 internal sealed class BatchAggregator(
-    VectorFunction[] keys, BatchCall[] calls, Func<object?[], Accumulator[]> statesOf, Run.Holding held)
+    VectorFunction[] keys, BatchCall[] calls, Func<object?[], Accumulator[]> getAccumulators, Run.Holding memory)
 {
-    private readonly KeyTable[] _keyTables = Array.ConvertAll(keys, _ => new KeyTable(held));
+    private readonly KeyTable[] _keyTables = Array.ConvertAll(keys, _ => new KeyTable(memory));
     private readonly VectorFunction[] _arguments = Array.ConvertAll(calls, call => call.Argument);
     private readonly Pending[] _pending =
-        Array.ConvertAll(calls, call => new Pending(call.Reduction == Reduction.Distinct ? new KeyTable(held) : null));
+        Array.ConvertAll(calls, call => new Pending(call.Reduction == Reduction.Distinct ? new KeyTable(memory) : null));
     private readonly List<Accumulator[]> _states = [];
     private readonly object?[] _argument = [null];
 
-    /// <returns>False if the batch must take the row path. Nothing was added then.</returns>
+    /// <returns>False if the caller must process the batch row by row. In that case, nothing was added.</returns>
     public bool TryAdd(ColumnBatch batch)
     {
-        if (BatchSteps.Evaluate(keys, batch) is not { } values
+        if (BatchSteps.Evaluate(keys, batch) is not { } keyValues
             || BatchSteps.Evaluate(_arguments, batch) is not { } arguments
-            || !CanIndex(values, arguments))
+            || !CanIndex(keyValues, arguments))
         {
             return false;
         }
 
-        var groups = AssignGroups(values, batch);
+        var groups = AssignGroups(keyValues, batch);
         var boxed = new List<(int Call, ColumnVector Values)>();
         for (var call = 0; call < calls.Length; call++)
         {
@@ -68,7 +72,7 @@ internal sealed class BatchAggregator(
             {
                 var rowGroups = keys.Length == 0 ? null : groups;
                 pending.Add(
-                    calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _states.Count, held);
+                    calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _states.Count, memory);
             }
             else
             {
@@ -81,7 +85,8 @@ internal sealed class BatchAggregator(
     }
 
     /// <summary>
-    /// Brings the accumulators up to date. Must be called before a row is added to them, and at the end.
+    /// Passes the pending totals to the accumulators. Call it before adding a row directly to the accumulators, and
+    /// after the last batch.
     /// </summary>
     public void Flush()
     {
@@ -91,17 +96,18 @@ internal sealed class BatchAggregator(
         }
     }
 
+    /// <summary>Implements DISTINCT: replaces each value that its group has already seen with null.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static ColumnVector NullOutDuplicates(ColumnVector values, long[] groups, KeyTable seen, ColumnBatch batch)
     {
         var ids = batch.Rent();
-        var next = seen.Count;
+        var nextNewId = seen.Count;
         groups.AsSpan(0, batch.Count).CopyTo(ids);
         seen.Add(values, batch, ids);
         for (var row = 0; row < batch.Count; row++)
         {
-            var isNew = ids[row] == next;
-            next += isNew ? 1 : 0;
+            var isNew = ids[row] == nextNewId;
+            nextNewId += isNew ? 1 : 0;
             ids[row] = isNew ? values.Codes[row] : Layout.Null;
         }
 
@@ -130,6 +136,7 @@ internal sealed class BatchAggregator(
         return true;
     }
 
+    /// <returns>The group id of each row.</returns>
     private long[] AssignGroups(ColumnVector[] values, ColumnBatch batch)
     {
         var groups = batch.Rent();
@@ -139,7 +146,7 @@ internal sealed class BatchAggregator(
             _keyTables[i].Add(values[i], batch, groups);
         }
 
-        // New groups have the next numbers, in the order of their first rows.
+        // Create the accumulators of new groups. Group ids are consecutive, in order of first appearance.
         var groupCount = _keyTables.Length == 0 ? 1 : _keyTables[^1].Count;
         for (var row = 0; _states.Count < groupCount; row++)
         {
@@ -150,7 +157,7 @@ internal sealed class BatchAggregator(
                 key[i] = values[i][row];
             }
 
-            _states.Add(statesOf(key));
+            _states.Add(getAccumulators(key));
         }
 
         return groups;
@@ -170,7 +177,7 @@ internal sealed class BatchAggregator(
                 if (values.Codes[row] != Layout.Null)
                 {
                     _argument[0] = values[row];
-                    _states[(int)groups[row]][call].Add(_argument, held);
+                    _states[(int)groups[row]][call].Add(_argument, memory);
                 }
             }
         }
@@ -187,7 +194,7 @@ internal sealed class BatchAggregator(
             if (calls[call].Reduction is Reduction.Min or Reduction.Max)
             {
                 _argument[0] = pending.Layout.Decode((long)total.Value);
-                state.Add(_argument, held);
+                state.Add(_argument, memory);
             }
             else
             {
@@ -202,7 +209,7 @@ internal sealed class BatchAggregator(
     private record struct Total(Int128 Value, long Count);
 
     /// <summary>The partial totals of one call that are not yet flushed to its accumulators.</summary>
-    /// <param name="Seen">For DISTINCT, the values of all groups.</param>
+    /// <param name="Seen">For DISTINCT, the values that each group has seen so far; otherwise null.</param>
     private sealed record Pending(KeyTable? Seen)
     {
         private const int BytesPerGroup = 40;
@@ -214,15 +221,15 @@ internal sealed class BatchAggregator(
         /// <summary>The groups whose total is not empty.</summary>
         public List<int> Changed { get; } = [];
 
-        /// <param name="groups">Null if all rows are of the first group.</param>
+        /// <param name="groups">The group id of each row, or null if all rows belong to group 0.</param>
         [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-        public void Add(Reduction reduction, ReadOnlySpan<long> codes, long[]? groups, int groupCount, Run.Holding held)
+        public void Add(Reduction reduction, ReadOnlySpan<long> codes, long[]? groups, int groupCount, Run.Holding memory)
         {
             var totals = Totals;
             if (totals.Length < groupCount)
             {
                 var length = Math.Max(groupCount, totals.Length * 3 / 2);
-                held.Grow((long)BytesPerGroup * (length - totals.Length));
+                memory.Grow((long)BytesPerGroup * (length - totals.Length));
                 Array.Resize(ref totals, length);
                 Totals = totals;
             }

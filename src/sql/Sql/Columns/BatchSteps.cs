@@ -6,11 +6,15 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Filters and projections. They work on batches where a relation has them, and otherwise on rows.</summary>
+/// <summary>
+/// Filters and projections. They process column batches if the relation provides them, and otherwise fall back to
+/// row-by-row evaluation (the row path).
+/// </summary>
 internal static class BatchSteps
 {
     /// <summary>
-    /// A step with more expressions works on rows, because each takes memory for its plan and its buffer.
+    /// A step with more expressions than this is evaluated row by row, because each vectorized expression needs memory
+    /// for its plan and its buffer.
     /// </summary>
     private const int MaxExpressions = 64;
 
@@ -27,7 +31,7 @@ internal static class BatchSteps
         return MapBatches(rows, conditions, functions, run, (batch, vectors) => Filter(batch, vectors, compiled, run));
     }
 
-    /// <summary>Computes other columns from each row.</summary>
+    /// <summary>Projects each row to the given columns.</summary>
     /// <param name="values">The compiled expressions.</param>
     public static Relation Select(
         this Relation rows,
@@ -52,8 +56,8 @@ internal static class BatchSteps
         Batch SelectBatch(Batch batch, VectorFunction[] vectors) =>
             (Batch?)TryProject(batch, vectors) ?? new RowBatch(SelectRows(batch.ReadRows()));
 
-        IAsyncEnumerable<object?[]> SelectRows(IAsyncEnumerable<object?[]> read) =>
-            read.Select(row => Parts.EvaluateAll(values, row));
+        IAsyncEnumerable<object?[]> SelectRows(IAsyncEnumerable<object?[]> inputRows) =>
+            inputRows.Select(row => Parts.EvaluateAll(values, row));
     }
 
     /// <returns>Null if no row is left.</returns>
@@ -62,7 +66,7 @@ internal static class BatchSteps
         var appliedCount = 0;
         if (batch is ColumnBatch columns)
         {
-            var used = columns.Scratch.Used;
+            var rentedBefore = columns.Scratch.Used;
             while (appliedCount < vectors.Length && columns.Count > 0)
             {
                 var matches = vectors[appliedCount](columns);
@@ -72,7 +76,7 @@ internal static class BatchSteps
                 }
 
                 columns.KeepRowsWhere(matches);
-                columns.Scratch.Release(used);
+                columns.Scratch.Release(rentedBefore);
                 appliedCount++;
             }
 
@@ -100,14 +104,14 @@ internal static class BatchSteps
         var results = new ColumnVector[functions.Length];
         for (var i = 0; i < results.Length; i++)
         {
-            var used = batch.Scratch.Used;
+            var rentedBefore = batch.Scratch.Used;
             if (functions[i](batch) is not { } result)
             {
                 return null;
             }
 
             results[i] = result;
-            batch.Scratch.Release(used, result.Codes);
+            batch.Scratch.Release(rentedBefore, result.Codes);
         }
 
         return results;
@@ -120,7 +124,7 @@ internal static class BatchSteps
         Run run,
         Func<Batch, VectorFunction[], Batch?> step)
     {
-        // Parameters have no values yet while a statement is only described.
+        // Compile lazily, because parameters have no values yet when a client only describes the statement.
         var compiled = new Lazy<VectorFunction[]>(
             () => [.. expressions.Select(new VectorCompiler(rows.Scope, functions).Compile)]);
         return rows.WithBatches(

@@ -4,20 +4,24 @@ using Milena.Sql.Analysis;
 namespace Milena.Sql.Columns;
 
 /// <summary>
-/// Evaluates a pure expression for a batch with the row path's own code. Over one text column, it runs once for each
-/// text.
+/// Evaluates a pure expression for a batch by calling the row-by-row evaluator on boxed values. If the expression reads
+/// only one dictionary-encoded column, it is evaluated once per dictionary entry.
 /// </summary>
-/// <param name="columns">Those that the expression reads.</param>
-/// <param name="usual">The layout of the result if it has only nulls.</param>
-internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usual)
+/// <param name="columns">The indexes of the columns that the expression reads.</param>
+/// <param name="defaultLayout">The layout of the result if all its values are null.</param>
+internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout defaultLayout)
 {
-    /// <summary>A batch with larger results takes the row path, which holds one at a time.</summary>
+    /// <summary>
+    /// If the results of a batch exceed this size, the batch is processed row by row instead, which keeps only one
+    /// result in memory at a time.
+    /// </summary>
     public const int MaxResultBytes = 512 << 10;
 
     private const long NotEvaluated = -1;
 
     /// <returns>
-    /// False if the expression or a part of it fails. The row path reports that, if it comes to the row.
+    /// False if the expression or a subexpression fails. The error is reported later by row-by-row evaluation, if the
+    /// query reaches that row.
     /// </returns>
     public static bool TryEvaluate(Compiled compiled, object?[] row, out object? value)
     {
@@ -55,9 +59,9 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
             ref var result = ref resultsByCode[code == Layout.Null ? nullSlot : code];
             if (dictionaryColumn is null || result == NotEvaluated)
             {
-                foreach (var needed in columns)
+                foreach (var columnIndex in columns)
                 {
-                    row[needed] = batch.Columns[needed]?[index];
+                    row[columnIndex] = batch.Columns[columnIndex]?[index];
                 }
 
                 if (!TryEvaluate(compiled, row, out var value))
@@ -86,7 +90,7 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
         }
 
         batch.Scratch.ReserveValueBytes(bytes);
-        return ColumnVector.Of(results, indexes, batch.Count, usual, batch.Scratch);
+        return ColumnVector.Of(results, indexes, batch.Count, defaultLayout, batch.Scratch);
     }
 
     /// <returns>Null unless the expression reads exactly one column, and that is dictionary-encoded.</returns>

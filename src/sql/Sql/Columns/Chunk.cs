@@ -3,29 +3,34 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Columns;
 
 /// <summary>
-/// Records that cannot be decoded, or that have a value without a code. Each query reads them on the row path.
+/// Consecutive records that cannot be stored in columns, because they cannot be decoded or have a value that does not
+/// fit the column's <see cref="Layout"/>. Each query decodes these records row by row.
 /// </summary>
-/// <param name="Row">How many rows of their chunk come before them.</param>
+/// <param name="Row">The number of regular rows that precede these records in the chunk.</param>
 internal sealed record IrregularRecords(int Row, List<StoredRecord> Records);
 
 /// <summary>The decoded records of consecutive offsets of a partition. Immutable.</summary>
-/// <param name="Count">The rows of its columns.</param>
+/// <param name="Count">The number of rows in each column.</param>
 /// <param name="Columns">
-/// The stream's keys and values, and the record's time, partition and offset. Null for those that were not decoded.
+/// The stream's key and value columns, followed by the record's timestamp, partition and offset. An element is null if
+/// that column was not decoded.
 /// </param>
 internal sealed record Chunk(
     int Partition, long FromOffset, int Count, PackedColumn?[] Columns, IrregularRecords[] Irregular)
 {
     private const int OverheadBytes = 256;
 
-    /// <summary>What the chunk takes on the heap.</summary>
+    /// <summary>The estimated heap size of the chunk.</summary>
     public long Bytes =>
         OverheadBytes + Columns.Sum(column => sizeof(long) + (column?.Bytes ?? 0))
         + Irregular.Sum(run => run.Records.Sum(SizeOf));
 
     public static long SizeOf(StoredRecord record) => OverheadBytes + Sizes.Of(record.Key) + Sizes.Of(record.Value);
 
-    /// <summary>Adds the other columns of an earlier chunk of the same offsets, if both have the same rows.</summary>
+    /// <summary>
+    /// Fills in this chunk's missing columns from an earlier chunk for the same offsets, provided that both chunks have
+    /// the same rows.
+    /// </summary>
     public Chunk MergeColumns(Chunk earlier)
     {
         var hasSameRows = Count == earlier.Count

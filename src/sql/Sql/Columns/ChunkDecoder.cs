@@ -10,11 +10,12 @@ namespace Milena.Sql.Columns;
 
 /// <summary>Decodes some columns of record batches into chunks, for one reader.</summary>
 /// <remarks>
-/// It drops no record itself. One that it cannot decode stays in the chunk as it is, and the row path decides about it.
+/// The decoder never drops a record because of an error. It stores a record that it cannot decode unchanged in
+/// <see cref="Chunk.Irregular"/>, where the row-by-row reader handles it.
 /// </remarks>
 internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 {
-    /// <summary>What a reader needs for each row of a column: to build it, to pack it and to unpack it.</summary>
+    /// <summary>The buffer space that a reader needs per column value, for building, packing and unpacking.</summary>
     public const int BytesPerValue = 48;
 
     /// <summary>The end of the year 9999.</summary>
@@ -44,17 +45,19 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     private long _irregularBytes;
     private int _count;
 
-    /// <summary>So many more bytes of records can be decoded before memory must be counted again.</summary>
+    /// <summary>How many more record bytes can be decoded before the memory reservation must be updated.</summary>
     private long _creditBytes;
 
-    /// <param name="slots">The columns of <see cref="Chunk.Columns"/> that are needed.</param>
-    /// <param name="capacity">The most offsets of a chunk.</param>
+    /// <param name="slots">The indexes in <see cref="Chunk.Columns"/> of the columns to decode.</param>
+    /// <param name="capacity">The maximum number of offsets in a chunk.</param>
     public ChunkDecoder(Source source, int[] slots, int capacity, IDialect dialect, Run run)
     {
         _source = source;
         _memory = new PeakMemory(run.Memory);
         _bufferBytes = (long)BytesPerValue * capacity * slots.Length;
         _memory.EnsureReserved(_bufferBytes);
+
+        // The boxed values and irregular records of one chunk may use at most 1/256 of the memory budget.
         _maxBytes = Math.Min(run.Topics.Memory.MaxBytes >> 8, MaxChunkBytes);
 
         // The last three slots hold each record's timestamp, partition and offset.
@@ -88,11 +91,11 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         _timeColumn = timeSlot < 0 ? null : _builders[timeSlot];
 
         var valueBuilders = _builders[source.Keys.Count..^3];
-        var needed = source.Values.Where((_, index) => valueBuilders[index] is not null)
+        var neededNames = source.Values.Where((_, index) => valueBuilders[index] is not null)
             .Select(column => column.Name)
             .ToHashSet();
         _keyFormat = source.CreateKeyFormat();
-        _valueFormat = source.CreateValueFormat().Only(needed.Contains);
+        _valueFormat = source.CreateValueFormat().Only(neededNames.Contains);
         _json = _valueFormat is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, valueBuilders) : null;
         _hasKeys = source.Keys.Count > 0;
         _kafkaKeyType = _keyFormat is KafkaFormat && source.Keys is [var key] ? key.Type : null;
@@ -119,7 +122,9 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         return isTimeInValue && source.TimeFormat is null;
     }
 
-    /// <summary>The column of a chunk that TIMESTAMP names; -1 for none.</summary>
+    /// <summary>
+    /// Finds the index of the column that the source's TIMESTAMP property names; -1 if there is none.
+    /// </summary>
     public static int FindTimeSlot(Source source) =>
         source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
 
@@ -155,6 +160,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             }
 
             at = record.End;
+
+            // Skip tombstones, and records before the next expected offset.
             if (offset < _nextOffset || record.ValueLength < 0)
             {
                 continue;
@@ -194,13 +201,15 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 
     public void Dispose() => _memory.Dispose();
 
-    /// <summary>As consumers report it.</summary>
+    /// <summary>Computes a record's timestamp in the same way as a consumer.</summary>
     private static long GetTimestampMs(in RecordBatchHeader header, long delta) => Math.Clamp(
         header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + delta,
         0,
         MaxTimeMs);
 
-    /// <summary>Reserves the memory for decoding the next record, and some more.</summary>
+    /// <summary>
+    /// Reserves memory for decoding the next record and another <see cref="_creditBytes"/> bytes of records.
+    /// </summary>
     /// <returns>False if the chunk is full.</returns>
     private bool TryReserveMemory(int recordBytes)
     {
@@ -216,8 +225,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         return !IsFull;
     }
 
-    /// <param name="bytes">Begins with the key.</param>
-    /// <param name="length">Negative for null.</param>
+    /// <param name="bytes">A buffer that starts with the key. More bytes may follow.</param>
+    /// <param name="length">The length of the key; negative for a null key.</param>
     private bool TryReadKey(ReadOnlySpan<byte> bytes, int length)
     {
         var builder = _builders[0];
@@ -243,11 +252,11 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             return true;
         }
 
-        return TryReadColumns(_keyFormat, bytes[..length], 0);
+        return TryReadColumns(_keyFormat, bytes[..length], firstSlot: 0);
     }
 
     /// <summary>Tries the fast JSON scanner, and falls back to the format's own reader.</summary>
-    /// <param name="bytes">Begins with the value.</param>
+    /// <param name="bytes">A buffer that starts with the value. More bytes may follow.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool TryReadValue(ReadOnlySpan<byte> bytes, int length)
     {
@@ -271,7 +280,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         }
         catch (Exception e) when (!FailureClassifier.IsTransient(e))
         {
-            // The row path meets the same error, and reports it.
+            // The row-by-row reader will hit the same error for this record, and report it.
             return false;
         }
 

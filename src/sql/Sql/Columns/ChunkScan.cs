@@ -8,14 +8,15 @@ namespace Milena.Sql.Columns;
 
 /// <summary>One read of a stream. It takes each chunk from the cache, or else fetches and decodes it.</summary>
 /// <param name="slots">
-/// The columns that the chunks must have. None for a source with its own decoder, which has a row for each record.
+/// The indexes of the columns that the chunks must contain. Empty for a source with a custom decoder: such a source has
+/// one row per record, so its chunks only count records.
 /// </param>
 internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogReader logs, IDialect dialect, Run run)
 {
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private readonly Dictionary<int, ColumnCache.Log> _cachedLogs = OpenCachedLogs(source, plan, logs);
 
-    /// <summary>Reads the part of one reader.</summary>
+    /// <summary>Reads the offset ranges that are assigned to one reader.</summary>
     public async IAsyncEnumerable<Chunk> ReadAsync(
         List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -56,7 +57,7 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
                 {
                     if (decoder.IsFull)
                     {
-                        // Large values are handed on in pieces, and are not cached.
+                        // A chunk with large values is returned in several pieces, and is not cached.
                         log = null;
                         yield return decoder.Take();
                     }
@@ -75,7 +76,7 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
 
                 yield return chunk;
 
-                // Compaction and retention can leave gaps of many chunks.
+                // Skip ahead, because compaction and retention can leave offset gaps that span many chunks.
                 var next = batch.Records.IsEmpty ? batch.NextOffset : batch.Header.BaseOffset;
                 from = Math.Max(end, AlignToChunk(next));
                 cursorOffset = from;
@@ -83,7 +84,7 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
         }
     }
 
-    /// <returns>By partition. Partitions without a known log version are not cached.</returns>
+    /// <returns>The cache of each partition. Partitions without a known log version are not cached.</returns>
     private static Dictionary<int, ColumnCache.Log> OpenCachedLogs(Source source, ScanPlan plan, ILogReader logs)
     {
         var cachedLogs = new Dictionary<int, ColumnCache.Log>();

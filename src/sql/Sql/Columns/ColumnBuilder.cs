@@ -5,11 +5,12 @@ using System.Text;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Collects the values of one column of a chunk. A row may be set again.</summary>
+/// <summary>Collects the values of one column of a chunk. A row's value may be overwritten.</summary>
 internal sealed class ColumnBuilder(Layout layout, int capacity)
 {
     /// <summary>
-    /// After so many probes, a text is added to the dictionary again. This bounds the cost of collisions.
+    /// The maximum number of hash slots to probe for a string. After that, the string is added to the dictionary even
+    /// if it is a duplicate. This bounds the cost of collisions.
     /// </summary>
     private const int MaxProbes = 4;
 
@@ -18,16 +19,19 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
 
     private readonly List<object> _dictionary = [];
 
-    /// <summary>Finds the texts of the dictionary by their UTF-8. The key of an empty slot is 0.</summary>
+    /// <summary>
+    /// An open-addressing hash table that maps UTF-8 strings to their dictionary indexes. An empty slot has the key 0.
+    /// </summary>
     private readonly (ulong Key, int Code)[] _textSlots =
         new (ulong, int)[layout.Kind == ValueKind.Object ? BitOperations.RoundUpToPowerOf2((uint)capacity) : 0];
 
+    /// <summary>The encoded value of each row. <see cref="Layout"/> defines the encoding.</summary>
     public long[] Codes { get; } = new long[capacity];
 
-    /// <summary>What the values of the dictionary take on the heap.</summary>
+    /// <summary>The estimated heap size of the values in the dictionary.</summary>
     public long Bytes { get; private set; }
 
-    /// <returns>False if the layout has no code for the value.</returns>
+    /// <returns>False if the column's layout cannot represent the value.</returns>
     public bool TrySet(int row, object? value)
     {
         if (value is null)
@@ -45,11 +49,13 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
         return layout.TryEncode(value, out Codes[row]);
     }
 
-    /// <param name="bytes">Begins with the text in UTF-8. More bytes may follow.</param>
+    /// <param name="bytes">A buffer that starts with the UTF-8 text. More bytes may follow.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void SetText(int row, ReadOnlySpan<byte> bytes, int length)
     {
         var key = ComputeTextKey(bytes, length);
+
+        // Fibonacci hashing: the top 24 bits of the product select the slot.
         var firstSlot = (int)((key * FibonacciMultiplier) >> 40);
         for (var probe = 0; probe < MaxProbes; probe++)
         {
@@ -75,7 +81,7 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
         Codes[row] = AddToDictionary(Encoding.UTF8.GetString(bytes[..length]));
     }
 
-    /// <summary>Packs the first rows, and resets the builder.</summary>
+    /// <summary>Packs the first <paramref name="count"/> rows into a column, and resets the builder.</summary>
     public PackedColumn Take(int count)
     {
         var dictionary = layout.Kind == ValueKind.Object ? _dictionary.ToArray() : null;

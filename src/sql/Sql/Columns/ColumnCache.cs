@@ -7,9 +7,9 @@ namespace Milena.Sql.Columns;
 
 /// <summary>Keeps decoded chunks for later queries, and drops the least recently used. Thread-safe.</summary>
 /// <remarks>
-/// A chunk is found only under the definition of its stream and the version of its log. A query asks only for chunks
-/// that lie wholly between the log start offset and the last stable offset, so deleted records and open transactions
-/// need no handling here.
+/// A cached chunk is valid only for the stream definition and log version from which it was decoded. A query requests
+/// only chunks that lie entirely between the log start offset and the last stable offset, so the cache need not handle
+/// deleted records or open transactions.
 /// </remarks>
 internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache, IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     private readonly MemoryReservation _reservation = memory.Open("The column cache");
     private readonly Dictionary<(string? Stream, string Topic, int Partition), Log> _logs = [];
 
-    /// <summary>The least recently used comes first.</summary>
+    /// <summary>All cached chunks, with the least recently used first.</summary>
     private readonly LinkedList<Entry> _entries = [];
 
     public bool IsEnabled => maxBytes > 0;
@@ -25,8 +25,8 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     public long Bytes => _reservation.Bytes;
 
     /// <summary>
-    /// Begins a read of a partition. The chunks of another definition or version are dropped, and those of the span
-    /// count as used.
+    /// Starts a read of a partition. Evicts the partition's chunks if the stream definition or the log version has
+    /// changed, and marks the chunks within <paramref name="span"/> as recently used.
     /// </summary>
     public Log Open(Source source, OffsetSpan span, LogVersion version)
     {
@@ -34,7 +34,8 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         {
             Caches.Register(memory, this);
 
-            // The chunks of a source with its own decoder only count records, which no definition changes.
+            // For a source with a custom decoder, chunks hold only record counts, which do not depend on the source's
+            // definition.
             var definition = source.Decoder is null ? source : null;
             var key = (definition?.Name, source.Topic, span.Partition);
             if (!_logs.TryGetValue(key, out var log)
@@ -73,8 +74,8 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
 
     /// <summary>Keeps a chunk if there is space.</summary>
     /// <param name="scanStartedAt">
-    /// When the scan began, by <see cref="Stopwatch"/>. Chunks that were used since then stay. Otherwise a scan that is
-    /// larger than the cache would drop each chunk just before its repetition needs it.
+    /// The <see cref="Stopwatch"/> timestamp at which the scan started. Chunks used since then are not evicted.
+    /// Otherwise, a repeated scan that is larger than the cache would evict each chunk just before needing it.
     /// </param>
     public void Add(Log log, Chunk chunk, long scanStartedAt)
     {
@@ -121,7 +122,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         }
     }
 
-    /// <summary>Drops all chunks of a topic. Reads that have begun add no more.</summary>
+    /// <summary>Evicts all chunks of a topic. Reads that are in progress can no longer add chunks for it.</summary>
     /// <param name="topic">Null for all topics.</param>
     public void Forget(string? topic)
     {
@@ -144,7 +145,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         }
     }
 
-    /// <summary>Drops all chunks. Reads that have begun add no more.</summary>
+    /// <summary>Evicts all chunks. Reads that are in progress can no longer add chunks.</summary>
     public void Clear()
     {
         lock (_gate)
@@ -160,7 +161,10 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         _reservation.Dispose();
     }
 
-    /// <summary>Like buffers, the cache leaves half of the budget to statements and requests.</summary>
+    /// <summary>
+    /// Whether the cache may grow by this size. Besides its own limit, it obeys the limit for buffers, which leaves
+    /// half of the memory budget to statements and requests.
+    /// </summary>
     private bool HasRoomFor(long bytes) => bytes <= Math.Min(maxBytes - Bytes, memory.SpareBufferBytes);
 
     private void MarkAsUsed(LinkedListNode<Entry> node)

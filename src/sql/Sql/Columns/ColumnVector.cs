@@ -3,9 +3,12 @@ using System.Numerics;
 namespace Milena.Sql.Columns;
 
 /// <summary>The values of one column in a batch.</summary>
-/// <param name="Codes">A buffer from <see cref="Scratch"/> with one code per row. The rest is undefined.</param>
+/// <param name="Codes">
+/// A buffer from <see cref="Scratch"/> with one code (a value encoded in 64 bits) per row. Elements after the last row
+/// are undefined.
+/// </param>
 /// <param name="Dictionary">
-/// The values of the kind <see cref="ValueKind.Object"/>. They may repeat, and some may belong to no row.
+/// For <see cref="ValueKind.Object"/>, the values that the codes index. It may contain duplicates and unused entries.
 /// </param>
 internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dictionary = null)
 {
@@ -23,7 +26,10 @@ internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dicti
         }
     }
 
-    /// <summary>Encodes boxed values in the layout of the first, if that holds all of them.</summary>
+    /// <summary>
+    /// Encodes boxed values in the layout of the first value. Falls back to dictionary encoding if that layout cannot
+    /// represent every value.
+    /// </summary>
     /// <param name="indexes">
     /// For each row, an index into the values or <see cref="Layout.Null"/>. The result takes this array over.
     /// </param>
@@ -56,12 +62,15 @@ internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dicti
 }
 
 /// <summary>
-/// The buffers of one reader. Each batch uses them again, so a batch is valid only until the reader is asked for the
-/// next.
+/// The buffer pool of one reader. The buffers are reused for each batch, so a batch is valid only until the reader
+/// produces the next batch.
 /// </summary>
 internal sealed class Scratch(MemoryAccount memory) : IDisposable
 {
-    /// <summary>Loops run on to the end of a hardware vector, which has at most so many items.</summary>
+    /// <summary>
+    /// Spare elements at the end of each buffer. SIMD loops process whole vectors, so they can run past the last row by
+    /// up to this many elements.
+    /// </summary>
     public const int Padding = 64;
 
     private readonly List<long[]> _buffers = [];
@@ -71,8 +80,8 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
     /// <summary>How many buffers are rented.</summary>
     public int Used { get; private set; }
 
-    /// <returns>A buffer with any contents, and with at least <see cref="Padding"/> more items.</returns>
-    /// <exception cref="SqlException">The budget lacks the bytes.</exception>
+    /// <returns>An uncleared buffer of at least <paramref name="length"/> + <see cref="Padding"/> elements.</returns>
+    /// <exception cref="SqlException">The memory budget is exhausted.</exception>
     public long[] Rent(int length)
     {
         if (Used == _buffers.Count)
@@ -90,22 +99,24 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
         return _buffers[Used++];
     }
 
-    /// <summary>Counts boxed values that were computed for the current batch.</summary>
-    /// <exception cref="SqlException">The budget lacks the bytes.</exception>
+    /// <summary>Reserves memory for boxed values that were computed for the current batch.</summary>
+    /// <exception cref="SqlException">The memory budget is exhausted.</exception>
     public void ReserveValueBytes(long bytes)
     {
         _valueBytes += bytes;
         _values.EnsureReserved(_valueBytes);
     }
 
-    /// <summary>Takes back the buffers that were rented since <see cref="Used"/> had a value, except for one.</summary>
-    public void Release(int used, long[]? kept = null)
+    /// <summary>Returns the most recently rented buffers to the pool.</summary>
+    /// <param name="rentedBefore">An earlier value of <see cref="Used"/>. The buffers rented since then are released.</param>
+    /// <param name="bufferToKeep">A buffer that stays rented, or null.</param>
+    public void Release(int rentedBefore, long[]? bufferToKeep = null)
     {
-        var index = kept is null ? -1 : _buffers.IndexOf(kept, used, Used - used);
-        Used = used;
+        var index = bufferToKeep is null ? -1 : _buffers.IndexOf(bufferToKeep, rentedBefore, Used - rentedBefore);
+        Used = rentedBefore;
         if (index >= 0)
         {
-            (_buffers[used], _buffers[index]) = (_buffers[index], _buffers[used]);
+            (_buffers[rentedBefore], _buffers[index]) = (_buffers[index], _buffers[rentedBefore]);
             Used++;
         }
     }

@@ -10,11 +10,13 @@ internal interface IChunkDecoder
     /// </summary>
     bool IsFull { get; }
 
-    /// <summary>Begins the chunk of some offsets.</summary>
+    /// <summary>Starts a new chunk for the given offset range.</summary>
     void Begin(OffsetSpan span);
 
     /// <summary>Decodes the records of a batch that belong to the chunk, until <see cref="IsFull"/>.</summary>
-    /// <param name="position">In the records of the batch.</param>
+    /// <param name="position">
+    /// The byte position in the batch's records. It is advanced past the decoded records.
+    /// </param>
     /// <returns>Whether the chunk has all its records.</returns>
     bool Decode(in StoredBatch batch, ref int position);
 
@@ -23,7 +25,8 @@ internal interface IChunkDecoder
 }
 
 /// <summary>
-/// Makes a row without columns for each record. It reads only the header of a batch that lies within a chunk.
+/// Produces chunks that have no columns, only a row count. If a record batch lies entirely within the chunk, the count
+/// is taken from the batch header without reading the records.
 /// </summary>
 internal sealed class RecordCounter : IChunkDecoder
 {

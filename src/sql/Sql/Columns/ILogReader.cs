@@ -21,23 +21,27 @@ internal interface IBatchCursor : IAsyncDisposable
     void Seek(int partition, long offset);
 
     /// <returns>
-    /// Valid until the next call of any method. The first may begin before the offset that was sought.
+    /// The next batch, which is valid until the next call on this cursor. The first batch after <see cref="Seek"/> may
+    /// start before the requested offset.
     /// </returns>
     ValueTask<StoredBatch> NextAsync(CancellationToken cancellation);
 }
 
-/// <param name="Parts">The spans of each reader. They end at or below the last stable offsets.</param>
+/// <summary>The offset ranges that a scan reads, divided among its readers.</summary>
+/// <param name="Parts">The ranges of each reader. No range extends past its partition's last stable offset.</param>
 /// <param name="ChunkLength">
-/// How many offsets a <see cref="Chunk"/> covers at most. A block of <see cref="BlockSummaries"/> is a multiple.
+/// The maximum number of offsets in a <see cref="Chunk"/>. The block length of <see cref="BlockSummaries"/> is a
+/// multiple of this value.
 /// </param>
 /// <param name="Versions">
-/// For each partition that may be cached: while its version stays, records are removed only from its start.
+/// The log version of each partition that may be cached. As long as the version is unchanged, records are removed only
+/// from the start of the log.
 /// </param>
 internal sealed record ScanPlan(
     List<List<OffsetSpan>> Parts, int ChunkLength, IReadOnlyDictionary<int, LogVersion> Versions);
 
-/// <summary>A record batch. One without records only reports that the position has advanced.</summary>
-/// <param name="Records">Not compressed. Empty if there are none to read.</param>
+/// <summary>A record batch. An empty batch only reports that the cursor's position has advanced.</summary>
+/// <param name="Records">The uncompressed records. Empty if there are none to read.</param>
 /// <param name="NextOffset">All records below this offset were returned.</param>
 internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMemory<byte> Records, long NextOffset)
 {

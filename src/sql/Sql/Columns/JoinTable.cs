@@ -4,16 +4,18 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Columns;
 
 /// <summary>
-/// The build side of a hash join, as columns. Rows with equal keys form a chain in their order. Thread-safe once built.
+/// The build side of a hash join, stored as columns. Rows with equal keys are linked into a chain, in input order.
+/// Thread-safe once built.
 /// </summary>
 internal sealed class JoinTable
 {
     /// <summary>
-    /// Up to so many different texts of a column are kept once, and all batches share them as their dictionary.
+    /// The maximum number of distinct strings per column that are deduplicated in the dictionary that all batches
+    /// share.
     /// </summary>
     private const int MaxSharedTexts = 256;
 
-    /// <summary>How many rows of the row path are converted to columns together, and how large they may be.</summary>
+    /// <summary>Input that arrives as rows is converted to columns in pieces, limited to this count and size.</summary>
     private const int RowsPerPiece = 1024, BytesPerPiece = 256 << 10;
 
     private readonly ColumnVector?[] _columns;
@@ -22,25 +24,27 @@ internal sealed class JoinTable
     private readonly int[] _nextRowInChain;
     private readonly int _count;
 
-    /// <param name="pieces">From <see cref="CollectAsync"/>.</param>
-    public JoinTable(List<Piece> pieces, int width, VectorFunction[] keys, Run.Holding held, Run run)
+    /// <param name="pieces">The rows of the build side, as returned by <see cref="CollectAsync"/>.</param>
+    public JoinTable(List<Piece> pieces, int columnCount, VectorFunction[] keys, Run.Holding memory, Run run)
     {
         using var scratch = new Scratch(run.Memory);
         _count = pieces.Sum(piece => piece.Count);
-        _keyTables = Array.ConvertAll(keys, _ => new KeyTable(held));
+        _keyTables = Array.ConvertAll(keys, _ => new KeyTable(memory));
         Array.ForEach(_keyTables, table => table.EnsureCapacity(_count));
-        held.Grow(2L * sizeof(int) * _count);
+        memory.Grow(2L * sizeof(int) * _count);
         _firstRowByKey = new int[_count];
         _nextRowInChain = new int[_count];
         IsIndexed = TryBuildIndex(pieces, keys, scratch, run.Cancellation);
-        _columns = [.. Enumerable.Range(0, width).Select(column => ConcatenateColumn(pieces, column, held, scratch))];
+        _columns = [.. Enumerable.Range(0, columnCount).Select(column => ConcatenateColumn(pieces, column, memory, scratch))];
     }
 
-    /// <summary>False if the keys need the row path. Only <see cref="EnumerateRows"/> works then.</summary>
+    /// <summary>
+    /// False if the keys can only be evaluated row by row. In that case, only <see cref="EnumerateRows"/> can be used.
+    /// </summary>
     public bool IsIndexed { get; }
 
     /// <summary>Reads one part of the build side into memory.</summary>
-    public static async Task<List<Piece>> CollectAsync(IAsyncEnumerable<Batch> batches, Run.Holding held, Run run)
+    public static async Task<List<Piece>> CollectAsync(IAsyncEnumerable<Batch> batches, Run.Holding memory, Run run)
     {
         using var scratch = new Scratch(run.Memory);
         var pieces = new List<Piece>();
@@ -91,7 +95,7 @@ internal sealed class JoinTable
                 }
             }
 
-            held.AddRows(batch.Count, Sizes.Entry + packed.Sum(column => sizeof(long) + (column?.Bytes ?? 0)));
+            memory.AddRows(batch.Count, Sizes.Entry + packed.Sum(column => sizeof(long) + (column?.Bytes ?? 0)));
             pieces.Add(new Piece(packed, batch.Count));
         }
     }
@@ -99,7 +103,10 @@ internal sealed class JoinTable
     public IEnumerable<object?[]> EnumerateRows() =>
         Enumerable.Range(0, _count).Select(row => Array.ConvertAll(_columns, column => column?[row]));
 
-    /// <returns>For each row of a batch, its first match or -1; null if the batch must take the row path.</returns>
+    /// <returns>
+    /// For each row of the batch, the index of the first matching build row, or -1. Null if the batch must be joined
+    /// row by row.
+    /// </returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public long[]? FindFirstMatches(ColumnBatch batch, VectorFunction[] keys)
     {
@@ -123,10 +130,11 @@ internal sealed class JoinTable
     }
 
     /// <summary>Joins the rows of a probe batch with their matches.</summary>
-    /// <param name="matches">From <see cref="FindFirstMatches"/>.</param>
-    /// <param name="keepsAll">Whether a row without a match is joined with nulls.</param>
-    /// <param name="scratch">For the results.</param>
-    public IEnumerable<ColumnBatch> Join(ColumnBatch batch, long[] matches, bool isLeft, bool keepsAll, Scratch scratch)
+    /// <param name="matches">The result of <see cref="FindFirstMatches"/> for the batch.</param>
+    /// <param name="isLeft">Whether the build side is the left side, whose columns come first.</param>
+    /// <param name="keepsUnmatched">Whether a row without a match is joined with nulls.</param>
+    /// <param name="scratch">Provides the buffers of the result batches.</param>
+    public IEnumerable<ColumnBatch> Join(ColumnBatch batch, long[] matches, bool isLeft, bool keepsUnmatched, Scratch scratch)
     {
         var row = 0;
         while (row < batch.Count)
@@ -136,7 +144,7 @@ internal sealed class JoinTable
             var probeRows = scratch.Rent(capacity);
             var buildRows = scratch.Rent(capacity);
             var count = CollectRowPairs(
-                matches.AsSpan(0, batch.Count), ref row, keepsAll, probeRows.AsSpan(0, capacity), buildRows);
+                matches.AsSpan(0, batch.Count), ref row, keepsUnmatched, probeRows.AsSpan(0, capacity), buildRows);
             if (count > 0)
             {
                 var probeColumns = batch.Columns.Select(column => GatherRows(column, probeRows, count, scratch));
@@ -187,31 +195,31 @@ internal sealed class JoinTable
 
         var codes = batch.Rent();
         var newCodes = batch.Scratch.Rent(fullDictionary.Length);
-        var used = new List<object>();
+        var usedValues = new List<object>();
         newCodes.AsSpan(0, fullDictionary.Length).Fill(-1);
         for (var row = 0; row < batch.Count; row++)
         {
             var code = column.Codes[row];
             if (code != Layout.Null && newCodes[code] < 0)
             {
-                newCodes[code] = used.Count;
-                used.Add(fullDictionary[code]);
+                newCodes[code] = usedValues.Count;
+                usedValues.Add(fullDictionary[code]);
             }
 
             codes[row] = code == Layout.Null ? code : newCodes[code];
         }
 
-        return new ColumnVector(default, codes, [.. used]);
+        return new ColumnVector(default, codes, [.. usedValues]);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private int CollectRowPairs(Span<long> matches, ref int row, bool keepsAll, Span<long> probeRows, long[] buildRows)
+    private int CollectRowPairs(Span<long> matches, ref int row, bool keepsUnmatched, Span<long> probeRows, long[] buildRows)
     {
         var count = 0;
         while (row < matches.Length && count < probeRows.Length)
         {
             var match = matches[row];
-            if (match >= 0 || keepsAll)
+            if (match >= 0 || keepsUnmatched)
             {
                 probeRows[count] = row;
                 buildRows[count] = match;
@@ -226,7 +234,7 @@ internal sealed class JoinTable
         return count;
     }
 
-    /// <returns>Null if the keys need the row path.</returns>
+    /// <returns>Null if the keys must be evaluated row by row.</returns>
     private ColumnVector[]? TryEvaluateKeys(VectorFunction[] keys, ColumnBatch batch)
     {
         if (BatchSteps.Evaluate(keys, batch) is not { } values)
@@ -256,9 +264,9 @@ internal sealed class JoinTable
     private bool TryBuildIndex(
         List<Piece> pieces, VectorFunction[] keys, Scratch scratch, CancellationToken cancellation)
     {
-        // From the last row to the first, so that each row is put before the later ones of its chain.
+        // Iterate backwards and prepend each row to its chain, so that the chains end up in input order.
         Array.Fill(_firstRowByKey, -1);
-        var end = _count;
+        var buildRow = _count;
         foreach (var piece in Enumerable.Reverse(pieces))
         {
             cancellation.ThrowIfCancellationRequested();
@@ -278,16 +286,16 @@ internal sealed class JoinTable
 
             for (var row = piece.Count - 1; row >= 0; row--)
             {
-                end--;
-                _nextRowInChain[end] = _firstRowByKey[ids[row]];
-                _firstRowByKey[ids[row]] = end;
+                buildRow--;
+                _nextRowInChain[buildRow] = _firstRowByKey[ids[row]];
+                _firstRowByKey[ids[row]] = buildRow;
             }
         }
 
         return true;
     }
 
-    private ColumnVector? ConcatenateColumn(List<Piece> pieces, int column, Run.Holding held, Scratch scratch)
+    private ColumnVector? ConcatenateColumn(List<Piece> pieces, int column, Run.Holding memory, Scratch scratch)
     {
         var layouts = pieces.Select(piece => piece.Columns[column]?.Layout).OfType<Layout>().Distinct().ToList();
         if (layouts.Count == 0)
@@ -298,7 +306,7 @@ internal sealed class JoinTable
         // Pieces with different layouts are merged as boxed values.
         var layout = layouts.Count == 1 ? layouts[0] : new Layout(ValueKind.Object);
         var bytesPerRow = layouts.Count == 1 ? sizeof(long) : Sizes.Entry;
-        held.Grow(bytesPerRow * (long)_count);
+        memory.Grow(bytesPerRow * (long)_count);
         var codes = new long[_count];
         var start = 0;
         var dictionary = new List<object>();

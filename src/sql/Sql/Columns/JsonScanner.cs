@@ -10,36 +10,39 @@ using Milena.Sql.Formats;
 namespace Milena.Sql.Columns;
 
 /// <summary>
-/// Reads JSON records that have the shape of an earlier one. It compares the text between the values, and does not
-/// parse it.
+/// A fast reader for JSON records that have the same <see cref="JsonShape"/> as an earlier record. It compares the text
+/// between the values (field names and punctuation) with the expected bytes instead of parsing it.
 /// </summary>
 /// <remarks>
-/// It accepts a record only if <see cref="JsonFormat"/> would give the same values, so it checks the columns that are
-/// not needed too. An unusual value is read by the general reader alone, and a record of an unknown shape is declined.
+/// The scanner accepts a record only if the general reader, <see cref="JsonFormat"/>, would return the same values. It
+/// therefore also validates the columns that the query does not need. It passes single unusual values to the general
+/// reader, and declines records of an unknown shape.
 /// </remarks>
-/// <param name="builders">For each column; null for those that are not needed.</param>
+/// <param name="builders">The builder of each column; null for columns that the query does not need.</param>
 internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
 {
     /// <summary>
-    /// A step begins within the record, and loads less than so many bytes from there. Loops check the record's end too.
+    /// The number of readable bytes required after a record, which makes unchecked loads safe. Each step starts inside
+    /// the record and loads fewer bytes than this, and loops also check for the end of the record.
     /// </summary>
     private const int PaddingBytes = 128;
     private const int MaxShapes = 8;
 
     /// <summary>
-    /// Learning takes longer than the general reader. After the first few shapes, only one in so many unknown records
-    /// is learned.
+    /// Learning a shape is slower than using the general reader. After the first few shapes, the scanner therefore
+    /// learns only one shape per this many unmatched records.
     /// </summary>
     private const int MissesPerShape = 32;
 
     /// <summary>
-    /// A double holds every number with so many digits, and each power of ten up to it. So their quotient is rounded
-    /// correctly.
+    /// A double exactly represents every integer of up to this many digits, and every power of ten up to this exponent.
+    /// Dividing such an integer by such a power therefore gives a correctly rounded result.
     /// </summary>
     private const int ExactDigits = 15;
 
     private const int VectorBytes = 16;
 
+    /// <summary>Returned instead of a position when a method cannot read the value.</summary>
     private const int Declined = -1;
 
     /// <summary>The learned shapes. Each match moves a shape one place towards the front.</summary>
@@ -47,8 +50,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     private int _learningCredit = MaxShapes * MissesPerShape;
     private byte[] _padded = [];
 
-    /// <param name="bytes">Begins with the record's value. More bytes may follow.</param>
-    /// <returns>False if the general reader must read the record. Some columns of the row may be set then.</returns>
+    /// <param name="bytes">A buffer that starts with the record's value. More bytes may follow.</param>
+    /// <returns>False if the general reader must read the record. The row may already be partly written.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryReadRecord(ReadOnlySpan<byte> bytes, int length, int row)
     {
@@ -111,8 +114,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     /// <summary>
     /// Skips simple values of unneeded columns: numbers without sign or exponent, and unescaped ASCII.
     /// </summary>
-    /// <remarks>It makes no call and builds no value, so its variables stay in registers.</remarks>
-    /// <returns>The first step that was not skipped, and its position. The step is null after the last.</returns>
+    /// <remarks>This method makes no calls and builds no values, so that its variables stay in registers.</remarks>
+    /// <returns>The first step that was not skipped, and its position. The step is null if none remains.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization | MethodImplOptions.NoInlining)]
     private static (JsonStep? Step, int At) SkipUnneededValues(JsonStep? step, ref byte first, int at, int length)
     {
@@ -160,7 +163,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
                         break;
                     }
 
-                    // If the fraction continues beyond the loaded vector, this finds a digit instead of the follower.
+                    // If the fraction continues beyond the loaded vector, the next byte is a digit and this check
+                    // fails.
                     end += places + 1;
                     if (ByteAt(ref first, end) != step.Follower)
                     {
@@ -192,7 +196,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             var next = LoadVector(ref first, at);
             var quotes = Vector128.Equals(next, Vector128.Create((byte)'"'));
             var backslashes = Vector128.Equals(next, Vector128.Create((byte)'\\'));
-            // As signed numbers, the bytes beyond ASCII are below the space too.
+            // Non-ASCII bytes are negative as signed numbers, so one comparison finds them and control characters.
             var controlOrNonAscii = Vector128.LessThan(next.AsSByte(), Vector128.Create((sbyte)' ')).AsByte();
             var stops = (quotes | backslashes | controlOrNonAscii).ExtractMostSignificantBits();
             if (stops != 0 || at >= length)
@@ -210,7 +214,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static byte ByteAt(ref byte first, int at) => Unsafe.Add(ref first, (uint)at);
 
-    /// <summary>A bit for each of 16 bytes that is no digit, and all bits above them.</summary>
+    /// <summary>
+    /// Returns a mask with a set bit for each non-digit in the next 16 bytes. Bits 16 to 31 are always set.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint GetNonDigitMask(ref byte first, int at)
     {
@@ -220,18 +226,22 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return ~digits.ExtractMostSignificantBits();
     }
 
-    /// <summary>Whether the digits before a point are valid JSON, and were counted to their end.</summary>
+    /// <summary>
+    /// Whether the integer part of a number has at least one digit, has no leading zero, and ends within the loaded
+    /// vector.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsValidIntegerPart(ref byte first, int at, int digits) =>
         (uint)(digits - 1) < VectorBytes - 1 && ((ByteAt(ref first, at) != '0') | (digits == 1));
 
     /// <summary>
-    /// Whether a number ends with this byte. Which bytes may follow a value is for the next step to check.
+    /// Whether this byte ends a number, rather than starting a fraction or an exponent ('e' or 'E'). The next step
+    /// checks whether the byte is valid after a value.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool EndsNumber(byte next) => next == ',' || (next != '.' && (next | 0x20) != 'e');
 
-    /// <param name="digits">1 to 16.</param>
+    /// <param name="digits">The number of digits, from 1 to 16.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static long ParseDigits(ref byte first, int at, int digits)
     {
@@ -246,8 +256,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     }
 
     /// <summary>
-    /// Adds neighbouring digits, then pairs, then groups of four. The shift drops the bytes after the number, and
-    /// brings in zeros.
+    /// Parses digits in parallel within a 64-bit word. The first shift discards the bytes after the number and adds
+    /// leading zeros. The next steps combine adjacent digits, then pairs, then groups of four.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static long ParseUpToEightDigits(ref byte first, int at, int digits)
@@ -260,7 +270,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return (uint)((word * 10_000) + (word >> 32));
     }
 
-    // Each of the following returns the position after the value, or Declined.
+    // Each of the following Read methods returns the position after the value, or Declined.
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int ReadInteger(ref byte first, int at, JsonStep step, int row)
     {
@@ -334,7 +344,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
             if (sign < 0 && magnitude == 0)
             {
-                // A decimal keeps the sign of a zero, which a code cannot represent.
+                // System.Decimal preserves a negative zero, which the column's 64-bit encoding cannot represent.
                 return Declined;
             }
         }
@@ -456,7 +466,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return bytes[at..].StartsWith("false"u8) ? at + "false".Length : Declined;
     }
 
-    /// <summary>Reads null, and with the general reader any other value.</summary>
+    /// <summary>
+    /// Reads one value that the fast methods declined. Only null is handled without the general reader.
+    /// </summary>
     private static int ReadWithGeneralReader(ReadOnlySpan<byte> json, int at, JsonStep step, int row)
     {
         var rest = json[Math.Min(at, json.Length)..];
@@ -468,8 +480,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
         try
         {
-            // The record itself is the first level. An escaped half of a surrogate pair fails here: the general reader
-            // repairs it first.
+            // The depth limit is the default of 64, minus one for the enclosing record. An escaped lone surrogate
+            // throws here; the record then goes to the general reader, which repairs it before parsing.
             var reader = new Utf8JsonReader(rest, new JsonReaderOptions { MaxDepth = 63 });
             reader.Read();
             if (step.Type is null)
@@ -496,7 +508,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
         catch (Exception e) when (!FailureClassifier.IsTransient(e))
         {
-            // The general reader gets the whole record.
+            // Let the general reader read the whole record instead.
             return Declined;
         }
     }

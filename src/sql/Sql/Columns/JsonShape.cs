@@ -4,7 +4,7 @@ using Milena.Sql.Formats;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>How <see cref="JsonScanner"/> tries to read a value first.</summary>
+/// <summary>Selects the fast method with which <see cref="JsonScanner"/> first tries to read a value.</summary>
 internal enum JsonValue : byte
 {
     /// <summary>There is no value: the text of the step continues in the next step, or ends the object.</summary>
@@ -15,43 +15,52 @@ internal enum JsonValue : byte
     Text,
     Boolean,
 
-    /// <summary>Only the general reader reads the value.</summary>
+    /// <summary>There is no fast method: the value is read by the general JSON reader.</summary>
     Other,
 }
 
-/// <summary>Up to 16 bytes that a record must have next, and the value that follows them.</summary>
+/// <summary>
+/// One step in matching a record against a <see cref="JsonShape"/>: up to 16 bytes of expected text, and the value that
+/// follows that text.
+/// </summary>
 internal sealed class JsonStep
 {
     public Vector128<byte> Text;
 
-    /// <summary>A bit for each byte of <see cref="Text"/> that counts.</summary>
+    /// <summary>Has a set bit for each byte of <see cref="Text"/> that must match.</summary>
     public uint Mask;
     public int Length;
     public JsonValue Value;
 
-    /// <summary>A number with so many digits before the point is sure to fit its type.</summary>
+    /// <summary>
+    /// A number with at most this many digits before the decimal point always fits the column's type.
+    /// </summary>
     public int WholeDigits;
     public int Scale;
 
-    /// <summary>Null for a field that is no column.</summary>
+    /// <summary>The column's type, or null if the field does not map to a column.</summary>
     public SqlType? Type;
 
-    /// <summary>Null if the value is only checked.</summary>
+    /// <summary>Receives the value. Null if the value is only validated.</summary>
     public ColumnBuilder? Builder;
 
     /// <summary>Null for the step that ends the object.</summary>
     public JsonStep? Next;
 
-    /// <summary>Whether the value is only checked, and is a number or a text, or there is none.</summary>
+    /// <summary>True if the step stores nothing, and its value is a number, a string or absent.</summary>
     public bool IsSkippable;
 
-    /// <summary>The most digits before and after the point with which a number needs no further check.</summary>
+    /// <summary>
+    /// The maximum digits before and after the decimal point for a number to be skipped without further validation.
+    /// </summary>
     public uint PlainDigits, PlainPlaces;
 
-    /// <summary>The byte after the value.</summary>
+    /// <summary>The byte that is expected after the value.</summary>
     public byte Follower;
 
-    /// <summary>Completes the step, once its value is known.</summary>
+    /// <summary>
+    /// Sets the next step and computes the derived fields. Call it after setting <see cref="Value"/>.
+    /// </summary>
     public void LinkTo(JsonStep? next)
     {
         const int maxDigits = 15;
@@ -67,14 +76,17 @@ internal sealed class JsonStep
 /// The exact text between the values of a JSON object: its names in their order and spelling, its punctuation and its
 /// spaces.
 /// </summary>
-/// <param name="Missing">The needed columns that such a record has no field for.</param>
+/// <param name="Missing">The builders of the needed columns for which this shape has no field.</param>
 internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
 {
     /// <summary>Bounds the memory of a shape.</summary>
     private const int MaxSteps = 512;
 
-    /// <param name="builders">For each column; null for those that are not needed.</param>
-    /// <returns>Null unless the JSON is an object whose names have no escapes, and mean no column twice.</returns>
+    /// <summary>Derives a shape from a sample record.</summary>
+    /// <param name="builders">The builder of each column; null for columns that the query does not need.</param>
+    /// <returns>
+    /// Null if the JSON is not an object, a field name contains an escape, or two fields map to the same column.
+    /// </returns>
     public static JsonShape? Learn(ReadOnlySpan<byte> json, IReadOnlyList<Column> columns, ColumnBuilder?[] builders)
     {
         try
@@ -141,7 +153,9 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
             steps[0], [.. builders.Where((_, column) => !foundColumns.Contains(column)).OfType<ColumnBuilder>()]);
     }
 
-    /// <summary>As <see cref="JsonFormat"/> does: by the exact name, or else by the name in upper case.</summary>
+    /// <summary>
+    /// Finds a field's column as <see cref="JsonFormat"/> does: by the exact name, or else by the upper-case name.
+    /// </summary>
     private static int FindColumn(string name, List<Column> columns)
     {
         var exact = columns.FindIndex(column => column.Name == name);
@@ -177,6 +191,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
             null => (JsonValue.Text, 0, 0),
             DecimalType { Scale: <= Layout.MaxDigits } digits =>
                 (JsonValue.Decimal, Math.Min(digits.Precision, Layout.MaxDigits) - digits.Scale, digits.Scale),
+            // Every number of up to 9 digits fits in 32 bits.
             _ when type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time => (JsonValue.Integer, 9, 0),
             _ when type == SqlType.Bigint || type == SqlType.Timestamp => (JsonValue.Integer, Layout.MaxDigits, 0),
             _ when type == SqlType.Double => (JsonValue.Double, Layout.MaxDigits, 0),

@@ -5,9 +5,10 @@ using Lanes = System.Numerics.Vector<long>;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Loops over whole columns. Logic has three values.</summary>
+/// <summary>Vectorized operations on whole columns. Boolean operations use SQL's three-valued logic.</summary>
 /// <remarks>
-/// No kernel throws or rounds. It returns null if the layouts do not suit it, or if a result might not fit.
+/// A kernel never throws or rounds. Instead, it returns null if it does not support the layouts of its operands, or if
+/// a result might overflow.
 /// </remarks>
 internal static class Kernels
 {
@@ -43,7 +44,7 @@ internal static class Kernels
         return sign is "=" or "<" or ">" ? flags : Not(flags, batch);
     }
 
-    /// <param name="kind">That of the result: an integer or a decimal.</param>
+    /// <param name="kind">The kind of the result: an integer or a decimal.</param>
     public static ColumnVector? Calculate(
         char sign, ColumnVector left, ColumnVector right, ValueKind kind, ColumnBatch batch)
     {
@@ -111,7 +112,7 @@ internal static class Kernels
             codes[row] = Layout.EncodeDouble(result);
             if (codes[row] == Layout.Null)
             {
-                // NaN, the infinities and the negative zero have no code.
+                // NaN, the infinities and negative zero cannot be encoded in a column.
                 return null;
             }
         }
@@ -145,7 +146,9 @@ internal static class Kernels
         Map<NullTest>(values, values, Layout.Boolean, batch);
 
     /// <summary>Takes the first value where a condition is true, and otherwise the second.</summary>
-    /// <param name="otherwise">Has the layout and dictionary of the first, or only nulls.</param>
+    /// <param name="otherwise">
+    /// Must have the same layout and dictionary as <paramref name="then"/>, or contain only nulls.
+    /// </param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static ColumnVector Choose(
         ColumnVector condition, ColumnVector then, ColumnVector otherwise, ColumnBatch batch)
@@ -163,7 +166,10 @@ internal static class Kernels
         return then with { Codes = codes };
     }
 
-    /// <param name="rows">A negative one gives null. They must ascend if the target is the source.</param>
+    /// <summary>Copies the values at the given row indexes to the start of <paramref name="target"/>.</summary>
+    /// <param name="rows">
+    /// A negative index yields null. The indexes must be ascending if source and target are the same array.
+    /// </param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void Gather(long[] source, ReadOnlySpan<long> rows, long[] target)
     {
@@ -173,15 +179,15 @@ internal static class Kernels
         }
     }
 
-    /// <returns>The smallest and largest codes but null. The first is above the second if there are none.</returns>
+    /// <returns>The smallest and largest non-null codes. Min is greater than Max if all codes are null.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static (long Min, long Max) FindRange(ReadOnlySpan<long> codes)
     {
         // The minimum is taken over code - 1: null, which is long.MinValue, then wraps around to the largest number.
         var lows = new Lanes(long.MaxValue);
         var highs = Nulls;
-        var whole = MemoryMarshal.Cast<long, Lanes>(codes);
-        foreach (var lanes in whole)
+        var fullVectors = MemoryMarshal.Cast<long, Lanes>(codes);
+        foreach (var lanes in fullVectors)
         {
             lows = Vector.Min(lows, lanes - Lanes.One);
             highs = Vector.Max(highs, lanes);
@@ -195,7 +201,7 @@ internal static class Kernels
             high = Math.Max(high, highs[lane]);
         }
 
-        foreach (var code in codes[(whole.Length * Lanes.Count)..])
+        foreach (var code in codes[(fullVectors.Length * Lanes.Count)..])
         {
             low = Math.Min(low, code - 1);
             high = Math.Max(high, code);
@@ -210,7 +216,9 @@ internal static class Kernels
         return min <= max ? Math.Max(-min, max) : 0;
     }
 
-    /// <summary>Gives two columns codes of the same meaning.</summary>
+    /// <summary>
+    /// Converts two columns to the same scale, so that their codes are comparable; null if that is impossible.
+    /// </summary>
     private static (ColumnVector, ColumnVector)? AlignLayouts(ColumnVector left, ColumnVector right, ColumnBatch batch)
     {
         if (!left.Layout.IsExact || !right.Layout.IsExact)
@@ -272,6 +280,7 @@ internal static class Kernels
         return new ColumnVector(layout, codes);
     }
 
+    /// <summary>Views the codes as SIMD vectors, rounding up into the buffer's padding.</summary>
     private static Span<Lanes> AsLanes(long[] codes, ColumnBatch batch) =>
         MemoryMarshal.Cast<long, Lanes>(codes.AsSpan(0, batch.Count + Lanes.Count - 1));
 
@@ -352,7 +361,10 @@ internal static class Kernels
         public static Lanes Apply(Lanes left, Lanes right) => Vector.Equals(left, Nulls) & Lanes.One;
     }
 
-    /// <summary>Without a false operand, the smaller is the result: null is below true.</summary>
+    /// <summary>
+    /// False if either operand is false. Otherwise the minimum of the operands, because the code for null is less than
+    /// the code for true.
+    /// </summary>
     private readonly struct And : IOperation
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -360,7 +372,10 @@ internal static class Kernels
             Vector.AndNot(Vector.Min(left, right), Vector.Equals(left, Lanes.Zero) | Vector.Equals(right, Lanes.Zero));
     }
 
-    /// <summary>Without a true operand, the smaller is the result: null is below false.</summary>
+    /// <summary>
+    /// True if either operand is true. Otherwise the minimum of the operands, because the code for null is less than
+    /// the code for false.
+    /// </summary>
     private readonly struct Or : IOperation
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -3,18 +3,20 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>A hash table that gives the distinct values of one key column ids from 0, in order of appearance.</summary>
+/// <summary>
+/// A hash table that assigns ids to the distinct values of one key column, from 0 in order of appearance.
+/// </summary>
 /// <remarks>
 /// An entry is a value together with a parent: the id of the same row in the previous key column's table. So a chain
 /// of tables assigns ids to composite keys.
 /// <see cref="Find"/> is thread-safe while nothing is added.
 /// </remarks>
-internal sealed class KeyTable(Run.Holding held)
+internal sealed class KeyTable(Run.Holding memory)
 {
     private const int EntryBytes = 16;
     private const long NotLookedUp = -1, Absent = -2;
 
-    /// <summary>Producers choose the values, and must not be able to choose collisions.</summary>
+    /// <summary>A random hash seed, so that producers cannot craft keys that collide.</summary>
     private static readonly long Seed = Random.Shared.NextInt64();
 
     private readonly Dictionary<object, int> _codesByObject =
@@ -24,7 +26,7 @@ internal sealed class KeyTable(Run.Holding held)
 
     public int Count { get; private set; }
 
-    /// <summary>Whether the codes of a column mean the same as those that were added.</summary>
+    /// <summary>Whether a column is encoded compatibly with the values that the table already contains.</summary>
     public bool Accepts(ColumnVector values)
     {
         if (_layout is not { } layout || layout == values.Layout)
@@ -35,7 +37,7 @@ internal sealed class KeyTable(Run.Holding held)
         return layout.IsInteger && values.Layout.IsInteger;
     }
 
-    /// <summary>Makes space for a number of keys in all.</summary>
+    /// <summary>Grows the table so that it can hold <paramref name="count"/> keys in total.</summary>
     public void EnsureCapacity(int count)
     {
         // The load factor stays below 2/3.
@@ -46,7 +48,7 @@ internal sealed class KeyTable(Run.Holding held)
 
         var old = _entries;
         var length = (int)Math.Min(Math.Max(2L * old.Length, (count * 3L / 2) + 8), Array.MaxLength);
-        held.Grow((long)EntryBytes * (length - old.Length));
+        memory.Grow((long)EntryBytes * (length - old.Length));
         _entries = new Entry[length];
         foreach (var entry in old)
         {
@@ -57,7 +59,7 @@ internal sealed class KeyTable(Run.Holding held)
         }
     }
 
-    /// <summary>Null is a value like any other.</summary>
+    /// <summary>Gets or assigns the id of each row's key. Null gets an id like any other value.</summary>
     /// <param name="ids">On entry the parent of each row; on return its id.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Add(ColumnVector values, ColumnBatch batch, long[] ids)
@@ -98,10 +100,11 @@ internal sealed class KeyTable(Run.Holding held)
         }
     }
 
-    /// <returns>The entry of a key, or the empty one in which it belongs.</returns>
+    /// <returns>The key's entry, or the empty slot in which to insert the key.</returns>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ref Entry FindSlot(Entry[] entries, int parent, long code)
     {
+        // Two multiplications by large odd constants mix the bits of the code and the parent.
         var hash = ((ulong)(code ^ Seed) * 0x9E37_79B9_7F4A_7C15) + (ulong)parent;
         hash = (hash ^ (hash >> 32)) * 0xD6E8_FEB8_6659_FD93;
         // Multiply and shift map the hash to a slot without a division. Collisions are resolved by linear probing.
@@ -152,8 +155,8 @@ internal sealed class KeyTable(Run.Holding held)
             return Absent;
         }
 
-        // The value itself is counted with the group or row that has it.
-        held.Grow(Sizes.Entry);
+        // Reserve memory only for the entry. The value is accounted for by the group or row that contains it.
+        memory.Grow(Sizes.Entry);
         _codesByObject.Add(value, _codesByObject.Count);
         return _codesByObject.Count - 1;
     }

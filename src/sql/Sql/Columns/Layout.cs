@@ -2,10 +2,10 @@ using Milena.Sql.Dialects;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>What the 64-bit codes of a column mean.</summary>
+/// <summary>How a column encodes its values. Each value is stored as a 64-bit integer, called its code.</summary>
 internal enum ValueKind
 {
-    /// <summary>An index into a dictionary of boxed values. This kind holds every value.</summary>
+    /// <summary>An index into a dictionary of boxed values. This kind can represent any value.</summary>
     Object,
 
     /// <summary>0 or 1.</summary>
@@ -13,26 +13,27 @@ internal enum ValueKind
     Int32,
     Int64,
 
-    /// <summary>The digits without the point.</summary>
+    /// <summary>The unscaled value: 12.34 is stored as 1234.</summary>
     Decimal,
 
     /// <summary>
-    /// The bits of a finite number other than the negative zero. So equal numbers have equal codes in both dialects.
+    /// The IEEE 754 bits of a finite number other than negative zero. With these exclusions, equal numbers have equal
+    /// codes in both SQL dialects.
     /// </summary>
     Double,
 }
 
 /// <summary>
-/// Converts between the boxed values of rows and the codes of a column. A value comes back exactly as it was, with its
-/// scale.
+/// Converts between the boxed values of rows and the codes of a column. Values round-trip exactly, including the scale
+/// of a decimal.
 /// </summary>
-/// <param name="Scale">The digits behind the point of a decimal.</param>
+/// <param name="Scale">For a decimal, the number of digits after the decimal point.</param>
 internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
 {
     /// <summary>The code for null in every layout.</summary>
     public const long Null = long.MinValue;
 
-    /// <summary>A code holds every number with so many digits.</summary>
+    /// <summary>Every number with at most this many digits fits in a code.</summary>
     public const int MaxDigits = 18;
 
     private static readonly object True = true, False = false;
@@ -72,11 +73,13 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
         _ => default,
     };
 
-    /// <returns><see cref="Null"/> if the number has no code.</returns>
+    /// <returns>
+    /// <see cref="Null"/> for NaN, the infinities and negative zero, whose bits equal <see cref="Null"/>.
+    /// </returns>
     public static long EncodeDouble(double number) =>
         double.IsFinite(number) ? BitConverter.DoubleToInt64Bits(number) : Null;
 
-    /// <returns>False if this layout has no code for the value.</returns>
+    /// <returns>False if this layout cannot represent the value.</returns>
     public bool TryEncode(object value, out long code)
     {
         code = (Kind, value) switch
@@ -91,7 +94,8 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
         return code != Null;
     }
 
-    /// <param name="code">Not <see cref="Null"/>, and not of the kind <see cref="ValueKind.Object"/>.</param>
+    /// <summary>Converts a code to its boxed value. Not valid for <see cref="ValueKind.Object"/>.</summary>
+    /// <param name="code">Must not be <see cref="Null"/>.</param>
     public object Decode(long code) => Kind switch
     {
         ValueKind.Int32 => (object)(int)code,

@@ -5,8 +5,8 @@ using System.Runtime.InteropServices;
 namespace Milena.Sql.Columns;
 
 /// <summary>
-/// An immutable column that stores each code as its distance from the smallest, in 1, 2, 4 or 8 bytes. Null is stored
-/// as 0.
+/// An immutable column with frame-of-reference compression. Each code (a value encoded in 64 bits) is stored as its
+/// distance from the smallest code, in 1, 2, 4 or 8 bytes. Null is stored as 0.
 /// </summary>
 internal sealed class PackedColumn
 {
@@ -59,7 +59,7 @@ internal sealed class PackedColumn
 
     public long Max { get; }
 
-    /// <summary>What the column takes on the heap.</summary>
+    /// <summary>The estimated heap size of the column.</summary>
     public long Bytes { get; }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -69,6 +69,8 @@ internal sealed class PackedColumn
         var target = MemoryMarshal.Cast<long, Vector<long>>(codes.AsSpan());
         var source = MemoryMarshal.Cast<byte, Vector<byte>>(_packed.AsSpan(from * _bytesPerValue));
         var origin = new Vector<long>(Min - 1);
+
+        // Each vector of packed values widens to 8, 4, 2 or 1 vectors of 64-bit codes.
         var targetsPerSource = sizeof(long) / _bytesPerValue;
         for (int i = 0, next = 0; next * Vector<long>.Count < count; i++, next += targetsPerSource)
         {

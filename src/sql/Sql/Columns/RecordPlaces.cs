@@ -4,7 +4,8 @@ using Milena.Model;
 namespace Milena.Sql.Columns;
 
 /// <summary>
-/// The positions of a record's fields in its batch. Unlike <see cref="RecordReader"/>, it is inlined and skips headers.
+/// The positions of a record's fields in its batch. Unlike <see cref="RecordReader"/>, this parser is inlined into its
+/// caller and skips the record's headers.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -49,7 +50,8 @@ internal struct RecordPlaces
         return end <= records.Length && at + (long)Math.Max(record.ValueLength, 0) < end;
     }
 
-    /// <param name="at">Moves beyond the records if there is no number.</param>
+    /// <summary>Reads a zigzag-encoded varint.</summary>
+    /// <param name="at">Advanced past the varint, or past the end of the records if the varint is malformed.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static long ReadVarint(ReadOnlySpan<byte> records, ref int at)
     {

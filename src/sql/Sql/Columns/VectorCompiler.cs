@@ -5,14 +5,17 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Evaluates an expression for all rows of a batch, without any other effect.</summary>
+/// <summary>Evaluates an expression for all rows of a batch, without side effects.</summary>
 /// <returns>
-/// Null if the batch must take the row path, for example because the expression fails for a row. May be a column of the
-/// batch.
+/// The result, which may be one of the batch's own columns. Null if the batch must be evaluated row by row, for example
+/// because the expression fails for a row.
 /// </returns>
 internal delegate ColumnVector? VectorFunction(ColumnBatch batch);
 
-/// <summary>Compiles valid expressions for batches. Must be used when parameters have their values.</summary>
+/// <summary>
+/// Compiles already validated expressions into functions over column batches. Use it only after the statement's
+/// parameters are bound.
+/// </summary>
 /// <remarks>
 /// Types, casts and constants come from the dialect's compiler. An expression without a kernel, or whose kernel
 /// declines a batch, is evaluated by <see cref="BoxedFunction"/>.
@@ -20,14 +23,17 @@ internal delegate ColumnVector? VectorFunction(ColumnBatch batch);
 internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
 {
     /// <summary>
-    /// Each part takes a buffer, and is compiled again for each level above it. Larger expressions get no kernels.
+    /// The maximum number of nodes in an expression that uses <see cref="Kernels"/>. Each node needs a buffer, and is
+    /// compiled again for each of its ancestors.
     /// </summary>
     private const int MaxKernelParts = 48;
 
-    /// <summary>A larger expression takes the row path, so that it is compiled only once.</summary>
+    /// <summary>
+    /// An expression with more nodes than this is evaluated row by row, so that it is compiled only once.
+    /// </summary>
     private const int MaxParts = 500;
 
-    /// <summary>IN with at most so many integers is rewritten to a chain of OR.</summary>
+    /// <summary>An IN list of at most this many integers is rewritten to a chain of ORs.</summary>
     private const int MaxExpandedInValues = 8;
 
     private readonly IExpressionCompiler _compiler = functions.CreateCompiler(scope);
@@ -96,8 +102,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
                     or Field or Subscript);
         }
 
-        // The dialect knows which functions are volatile: only without them is the expression constant for constant
-        // columns.
+        // Only the dialect knows which functions are volatile. Replace each column with a constant placeholder: the
+        // expression then compiles to a constant only if it calls no volatile function.
         try
         {
             return !expression.All.Any(part => part is Computed or Lambda)
@@ -126,10 +132,10 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     private VectorFunction CompileConstant(Compiled constant)
     {
         // A constant is not evaluated before a row needs it.
-        var known = new Lazy<(bool IsKnown, object? Value)>(
+        var evaluation = new Lazy<(bool IsKnown, object? Value)>(
             () => (BoxedFunction.TryEvaluate(constant, [null], out var value), value));
         var layout = GetLayout(constant.Type);
-        return batch => known.Value.IsKnown ? batch.CreateConstant(known.Value.Value, layout) : null;
+        return batch => evaluation.Value.IsKnown ? batch.CreateConstant(evaluation.Value.Value, layout) : null;
     }
 
     private VectorFunction? FindKernel(Expression expression, SqlType? type) => expression switch
@@ -152,7 +158,9 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         _ => null,
     };
 
-    /// <summary>In ksqlDB's dialect, comparisons, AND and OR are never null.</summary>
+    /// <summary>
+    /// Turns null results into false in ksqlDB's dialect, where comparisons, AND and OR are never null.
+    /// </summary>
     private VectorFunction ApplyNullLogic(VectorFunction flags) =>
         HasThreeValuedLogic ? flags : ApplyKernel(flags, Kernels.IsTrue);
 
@@ -214,7 +222,7 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         return ApplyKernel(left, right, (first, second, batch) => Kernels.Calculate(sign, first, second, kind, batch));
     }
 
-    /// <returns>Null unless the dialect's casts of the operands are those that the kernels make.</returns>
+    /// <returns>Null if the kernels cannot reproduce the casts that the dialect applies to the operands.</returns>
     private (VectorFunction, VectorFunction)? CompileOperands(Binary binary, bool isComparison)
     {
         var left = _compiler.Compile(binary.Left);
@@ -261,8 +269,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             return isIntegerToDouble ? ApplyKernel(Compile(expression), Kernels.ToDoubles) : null;
         }
 
-        // ksqlDB's dialect compares a DECIMAL with the digits of a DOUBLE. That is the same only if a DOUBLE has
-        // exactly the DECIMAL's digits.
+        // ksqlDB's dialect compares a DECIMAL with a DOUBLE by their decimal digits. Comparing them as doubles gives
+        // the same result only if the DECIMAL converts to DOUBLE without loss.
         var comparesDigits = !HasThreeValuedLogic && isComparison && original.Type is DecimalType;
         if (comparesDigits && !IsLosslessCastToDouble(original, cast))
         {
@@ -292,11 +300,11 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
 
         // Build from the last branch to the first: each branch falls back to those after it.
-        var rest = @case.Else is null ? null : Compile(@case.Else);
+        var laterBranches = @case.Else is null ? null : Compile(@case.Else);
         foreach (var entry in @case.Cases.Reverse())
         {
-            var otherwise = rest;
-            rest = ApplyKernel(Compile(entry.When), Compile(entry.Then), (condition, then, batch) =>
+            var otherwise = laterBranches;
+            laterBranches = ApplyKernel(Compile(entry.When), Compile(entry.Then), (condition, then, batch) =>
             {
                 var other = otherwise is null ? batch.CreateConstant(null, then.Layout) : otherwise(batch);
                 if (other is null || condition.Layout != Layout.Boolean)
@@ -309,6 +317,6 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             });
         }
 
-        return rest;
+        return laterBranches;
     }
 }

@@ -40,12 +40,12 @@ internal interface IDialect
     IExpressionCompiler CreateCompiler(Scope scope, FunctionCatalog functions);
 
     /// <summary>Resolves a select list to named columns.</summary>
-    /// <param name="all">The columns that a star stands for.</param>
+    /// <param name="all">The columns that <c>*</c> expands to.</param>
     List<ResultItem> Project(
         IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions);
 
-    /// <summary>Casts two values to one type, as the branches of a UNION need it.</summary>
-    /// <param name="place">What needs the type, for an error.</param>
+    /// <summary>Casts two values to a common type, for example for the branches of a UNION.</summary>
+    /// <param name="place">The SQL construct that needs the common type, for use in error messages.</param>
     /// <returns>Null if there is no such type, and the dialect leaves the error to the caller.</returns>
     (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place);
 
@@ -56,7 +56,8 @@ internal interface IDialect
     (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right);
 
     /// <summary>
-    /// The type of records that has the same values as a type of the dialect; the type itself if there is none.
+    /// Maps a type of this dialect to the equivalent type used for topic records. Returns the type unchanged if it has
+    /// no equivalent.
     /// </summary>
     SqlType RecordTypeOf(SqlType type);
 
@@ -64,12 +65,13 @@ internal interface IDialect
     int Compare(object left, object right);
 
     /// <summary>
-    /// Whether the dialect has an aggregate function of its own, which hides one of that name in the catalog.
+    /// Whether the dialect defines this aggregate function. If so, it hides the catalog's function of the same name.
     /// </summary>
     bool HasAggregate(string name);
 
     /// <summary>
-    /// Compiles the call of one of the dialect's own aggregate functions; null if the catalog's function is meant.
+    /// Compiles a call of an aggregate function that the dialect defines. Returns null if the call refers to a function
+    /// of the catalog.
     /// </summary>
     Aggregation? FindAggregate(Call call, Scope scope, FunctionCatalog functions);
 
@@ -83,7 +85,8 @@ internal interface IDialect
         SourceReference reference, Func<Expression, Expression> resolve, FunctionCatalog functions, Run run);
 
     /// <summary>
-    /// Adds a column for each call in a select list that needs other rows or makes rows, such as a function with OVER.
+    /// Adds a column for each call in a select list that depends on other rows or generates rows, such as a window
+    /// function.
     /// </summary>
     /// <param name="values">
     /// The expressions of the select list. Each such call in them is replaced by its column.

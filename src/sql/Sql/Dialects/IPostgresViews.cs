@@ -9,32 +9,35 @@ namespace Milena.Sql.Dialects;
 /// </summary>
 internal interface IPostgresViews
 {
-    /// <summary>Follows an error in a statement that does not name its dialect.</summary>
+    /// <summary>Appended to an error message if the statement does not specify its dialect.</summary>
     const string Hint = " The query is read in PostgreSQL's dialect, because ksqlDB's lacks its syntax.";
 
-    /// <summary>Reads a statement about a materialized view.</summary>
+    /// <summary>Parses a statement about a materialized view.</summary>
     Statement ReadStatement(string text);
 
     QueryExpression Parse(string query);
 
     /// <summary>
-    /// The dialect with the query's time zone and search path. It keeps no reference to the catalog's queries.
+    /// Creates a dialect with the query's time zone and search path. The dialect keeps no reference to the catalog's
+    /// queries.
     /// </summary>
     IDialect CreateDialect(ViewQuery query, Catalog catalog);
 
     /// <summary>
-    /// A column of a result as ksqlDB's dialect knows it: with a name in upper case, and a type of records.
+    /// Converts a result column to its form in ksqlDB's dialect, with an upper-case name and a record type (a type that
+    /// topic records can store).
     /// </summary>
     Column RecordColumnOf(Column column);
 
-    /// <summary>A value of a result in the type of <see cref="RecordColumnOf"/>.</summary>
+    /// <summary>Converts a result value to the type that <see cref="RecordColumnOf"/> gives its column.</summary>
     object? RecordValueOf(object? value, SqlType type);
 
-    /// <summary>Whether the type is one of records, and has no other values in this dialect.</summary>
+    /// <summary>Whether the type is a record type that has no additional values in PostgreSQL's dialect.</summary>
     bool IsPlain(SqlType type);
 
     /// <summary>
-    /// JSON that keeps every value of the dialect, and that <see cref="JsonFormat"/> reads with the types of records.
+    /// Creates a JSON format that stores every value of the dialect without loss. <see cref="JsonFormat"/> can also
+    /// read its output, using the record types.
     /// </summary>
     RowFormat CreateFormat(IReadOnlyList<Column> columns, bool isKey);
 }

@@ -63,7 +63,7 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
 
     public SqlException NotGrouped(ColumnReference column, Expression within, Scope scope, FunctionCatalog functions)
     {
-        // If the column does not exist at all, this reports that error instead.
+        // If the column does not exist at all, Find throws that error instead.
         scope.Find(column);
         return SqlError.Of(
             SqlError.GroupingError,
@@ -76,6 +76,9 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
 
     public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) => rows;
 
-    /// <summary>Always null: this parser accepts only numbers in LIMIT and OFFSET, and stores them directly.</summary>
+    /// <summary>
+    /// Always returns null, because the ksqlDB parser accepts only literal numbers in LIMIT and OFFSET, and stores them
+    /// directly in the query.
+    /// </summary>
     public int? Count(Expression? rows) => null;
 }

@@ -23,10 +23,10 @@ internal sealed record Catalog
     /// <summary>The persistent queries, in the order of their statements.</summary>
     public IReadOnlyList<Plan> Queries { get; init; } = [];
 
-    /// <summary>Null if queries can be only in ksqlDB's dialect.</summary>
+    /// <summary>Support for queries in PostgreSQL's dialect. Null if only ksqlDB's dialect is available.</summary>
     public IPostgresViews? Postgres { get; init; }
 
-    /// <summary>Whether the error about an unknown name may name this source.</summary>
+    /// <summary>Decides whether a source may be suggested ("Did you mean…") in the error for an unknown name.</summary>
     public Func<Source, bool> MaySuggest { get; init; } = _ => true;
 
     /// <summary>
@@ -37,14 +37,15 @@ internal sealed record Catalog
     /// <returns>Null if there is no loop.</returns>
     public IReadOnlyList<string>? FindLoop(string sink, IReadOnlyCollection<string> sources)
     {
-        var cameFrom = new Dictionary<string, string?> { [sink] = null };
+        // Breadth-first search, downstream from the sink.
+        var predecessors = new Dictionary<string, string?> { [sink] = null };
         var queue = new Queue<string>([sink]);
         while (queue.TryDequeue(out var name))
         {
             if (sources.Contains(name))
             {
                 var path = new List<string>();
-                for (var at = name; at is not null; at = cameFrom[at])
+                for (var at = name; at is not null; at = predecessors[at])
                 {
                     path.Insert(0, at);
                 }
@@ -54,7 +55,7 @@ internal sealed record Catalog
 
             foreach (var reader in Queries.Where(query => query.Sources.Any(source => source.Name == name)))
             {
-                if (cameFrom.TryAdd(reader.Sink.Name, name))
+                if (predecessors.TryAdd(reader.Sink.Name, name))
                 {
                     queue.Enqueue(reader.Sink.Name);
                 }
@@ -113,12 +114,13 @@ internal sealed record Catalog
     public Catalog With(Source source) =>
         this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };
 
-    /// <param name="inputs">The sources that it is derived from.</param>
+    /// <summary>Returns a catalog that also contains a derived source and its dependencies.</summary>
+    /// <param name="inputs">The sources from which <paramref name="source"/> is derived.</param>
     public Catalog With(Source source, IEnumerable<Source> inputs)
     {
         var inputNames = MadeOf.GetValueOrDefault(source.Name, []).Union(inputs.Select(input => input.Name));
-        var madeOf = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf) { [source.Name] = [.. inputNames] };
-        return With(source) with { MadeOf = madeOf };
+        var dependencies = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf) { [source.Name] = [.. inputNames] };
+        return With(source) with { MadeOf = dependencies };
     }
 
     public Catalog Without(Source source) =>

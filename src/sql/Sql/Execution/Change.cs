@@ -49,7 +49,8 @@ internal sealed record AddQuery(
     public IReadOnlyDictionary<string, string>? Expected { get; init; }
 
     /// <summary>
-    /// As in <see cref="JoinPartitioning.Of"/>. False for queries without joins, and for those of earlier versions.
+    /// Whether a stream-table join repartitions the stream instead of the table; see <see cref="JoinPartitioning.Of"/>.
+    /// False for queries without joins, and for queries saved by earlier versions.
     /// </summary>
     public bool MovesStreams { get; init; }
 
@@ -60,7 +61,8 @@ internal sealed record AddQuery(
     public bool KeepsColumns { get; init; }
 
     /// <summary>
-    /// Whether the query also exists on a node that cannot plan it, with a <see cref="Plan.Problem"/>.
+    /// Whether every node must add the query to its catalog. A node that cannot plan the query then records the error
+    /// in <see cref="Plan.Problem"/>.
     /// </summary>
     /// <remarks>
     /// False in plans of earlier versions: those versions skipped such a statement, so later statements may have reused
@@ -71,13 +73,16 @@ internal sealed record AddQuery(
     /// <summary>Whether the query waits for RESUME before it first runs.</summary>
     public bool IsPaused { get; init; }
 
-    /// <summary>The planned query from which the columns were inferred; null if it was not planned here.</summary>
+    /// <summary>The plan from which the columns were inferred; null if this node did not plan the query.</summary>
     public PlannedQuery? Planned { get; init; }
 
-    /// <summary>Null unless the query is for the view planner. <see cref="Query"/> then means nothing.</summary>
+    /// <summary>
+    /// The definition for the view planner, or null for an ordinary query. If it is set, <see cref="Query"/> is only a
+    /// placeholder.
+    /// </summary>
     public SavedView? View { get; init; }
 
-    /// <summary>The plan of <see cref="View"/>; null if it was not planned here.</summary>
+    /// <summary>The plan of <see cref="View"/>; null if this node did not plan the view.</summary>
     public (PlannedView View, Streams.Topology Topology)? PlannedView { get; init; }
 
     /// <summary>
@@ -100,16 +105,16 @@ internal sealed record RemoveSource(string Name, bool IsTable, bool DeletesTopic
     : Change;
 
 /// <summary>TERMINATE.</summary>
-/// <param name="Id">Null for all.</param>
+/// <param name="Id">The query's id, or null for all queries.</param>
 internal sealed record EndQuery(string? Id) : Change;
 
 /// <summary>PAUSE and RESUME. A resumed query continues where it stopped.</summary>
-/// <param name="Id">Null for all.</param>
+/// <param name="Id">The query's id, or null for all queries.</param>
 internal sealed record PauseOrResume(string? Id, bool IsPaused) : Change
 {
     /// <summary>
-    /// By query id: the group in which a query that <see cref="Plan.IsUnstartedCopy"/> computes its state. Null for
-    /// none.
+    /// New consumer groups, by query id. A query with <see cref="Plan.IsUnstartedCopy"/> set computes its state in the
+    /// new group when it is resumed. Null if no query gets a new group.
     /// </summary>
     public IReadOnlyDictionary<string, string>? NewGroups { get; init; }
 }

@@ -4,12 +4,12 @@ using Milena.Sql.Formats;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// Why a query cannot use a record of a source. No cause quotes the record, because users who may not read it see the
-/// status.
+/// Creates the reasons why a query drops a source record. A reason never includes the record's contents, because the
+/// query's status is visible to users who may not read the record.
 /// </summary>
 internal static class DropCauses
 {
-    /// <param name="source">Null for an internal topic.</param>
+    /// <param name="source">The source of the record; null for an internal topic.</param>
     public static DropCause Unreadable(Source? source, bool isKey, Exception error)
     {
         var field = error as FieldException;

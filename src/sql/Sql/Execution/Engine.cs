@@ -14,14 +14,16 @@ namespace Milena.Sql.Execution;
 /// statements. Any thread may read <see cref="Catalog"/>.
 /// </remarks>
 /// <param name="functions">The functions that statements may call; null for the built-in functions.</param>
-/// <param name="postgres">Null if persistent and push queries can be only in ksqlDB's dialect.</param>
+/// <param name="postgres">
+/// Support for persistent and push queries in PostgreSQL's dialect; null to allow only ksqlDB's dialect.
+/// </param>
 internal sealed class Engine(
     IStreamHost host,
     IReadOnlyDictionary<string, string> settings,
     FunctionCatalog? functions = null,
     IPostgresViews? postgres = null)
 {
-    /// <summary>The group names of all queries so far, including terminated ones.</summary>
+    /// <summary>The consumer group names of all queries so far, including terminated queries.</summary>
     private readonly HashSet<string> _usedGroups = [];
 
     private int _nextQueryNumber;
@@ -29,7 +31,7 @@ internal sealed class Engine(
     /// <summary>The current streams, tables, types and queries.</summary>
     public Catalog Catalog { get; private set; } = new() { Postgres = postgres };
 
-    /// <summary>The settings for statements that come without their own.</summary>
+    /// <summary>The default settings, used when the caller passes none with a statement.</summary>
     public SqlSettings Settings { get; private set; } = new(settings) { Known = functions ?? FunctionCatalog.Standard };
 
     public IReadOnlyCollection<Source> Sources => [.. Catalog.Sources.Values];
@@ -53,8 +55,9 @@ internal sealed class Engine(
         return Ask(select, topics);
     }
 
+    /// <summary>Serves a pull query in ksqlDB's dialect.</summary>
     /// <param name="settings">The settings for this query; null for <see cref="Settings"/>.</param>
-    /// <param name="check">
+    /// <param name="checkAccess">
     /// Called for each stream and table that the query reads, and throws to deny access; null to allow all.
     /// </param>
     /// <exception cref="SqlException">The statement is a push query, or its source cannot be queried.</exception>
@@ -62,9 +65,9 @@ internal sealed class Engine(
         Select select,
         ITopicReader topics,
         SqlSettings? settings = null,
-        Action<Source>? check = null,
+        Action<Source>? checkAccess = null,
         Catalog? catalog = null) =>
-        RunPullQuery(select, topics, (settings ?? Settings).Functions, check, catalog ?? Catalog);
+        RunPullQuery(select, topics, (settings ?? Settings).Functions, checkAccess, catalog ?? Catalog);
 
     /// <summary>Serves a pull query in another dialect. The result can be read once.</summary>
     /// <exception cref="SqlException">The query is invalid.</exception>
@@ -73,11 +76,11 @@ internal sealed class Engine(
         ITopicReader topics,
         IDialect dialect,
         SqlSettings? settings = null,
-        Action<Source>? check = null) =>
-        RunPullQuery(select, topics, (settings ?? Settings).Functions.With(dialect), check, Catalog);
+        Action<Source>? checkAccess = null) =>
+        RunPullQuery(select, topics, (settings ?? Settings).Functions.With(dialect), checkAccess, Catalog);
 
     private static PullQueryResult RunPullQuery(
-        Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? check, Catalog catalog)
+        Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? checkAccess, Catalog catalog)
     {
         var query = select.Expression
             ?? throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
@@ -89,7 +92,7 @@ internal sealed class Engine(
         Source FindAndCheckSource(SourceReference reference)
         {
             var source = functions.Dialect.FindSource(reference, catalog);
-            check?.Invoke(source);
+            checkAccess?.Invoke(source);
             return source;
         }
     }
@@ -119,7 +122,8 @@ internal sealed class Engine(
                 Settings = Settings.With(set.Name, set.Value);
                 break;
             case RefreshView refresh:
-                // A host that runs statements this way has processed each record when it is written.
+                // Only check that the view exists. Hosts that call Execute process each record as it is written, so the
+                // view is already up to date.
                 FindView(refresh.Name);
                 break;
             case InsertValues insert:
@@ -132,10 +136,10 @@ internal sealed class Engine(
                     break;
                 }
 
-                var before = Catalog;
+                var previousCatalog = Catalog;
                 Apply(change, _nextQueryNumber, statement.Text);
                 if (change is RemoveSource { DeletesTopic: true } drop
-                    && before.Find(drop.Name) is { IsReadOnly: false } source)
+                    && previousCatalog.Find(drop.Name) is { IsReadOnly: false } source)
                 {
                     host.DeleteTopic(source.Topic);
                 }
@@ -148,22 +152,22 @@ internal sealed class Engine(
     /// Determines what a statement changes, and creates the topics and schemas that it needs. The catalog is not
     /// changed yet.
     /// </summary>
-    /// <param name="isOld">Whether the statement is replayed. It may have been accepted under other rules.</param>
-    /// <param name="maker">Creates the topics and schemas; null for the host.</param>
+    /// <param name="isReplayed">Whether the statement is replayed. It may have been accepted under other rules.</param>
+    /// <param name="topicCreator">Creates the topics and schemas; null for the host.</param>
     /// <returns>Null if there is nothing to change.</returns>
     /// <exception cref="SqlException">The statement is invalid, or is not a kind that changes the catalog.</exception>
-    public Change? Prepare(Statement statement, SqlSettings settings, bool isOld = false, IStreamHost? maker = null) =>
+    public Change? Prepare(Statement statement, SqlSettings settings, bool isReplayed = false, IStreamHost? topicCreator = null) =>
         statement switch
         {
-            CreateSource create => PrepareCreateSource(create, settings, maker ?? host, isOld),
-            CreateAs create => PrepareCreateAs(create, settings, maker ?? host, isOld),
-            CreateView create => PrepareCreateView(create, settings, maker ?? host),
-            InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
-            DropSource drop => PrepareDropSource(drop, isOld),
-            CreateType create => PrepareCreateType(create, isOld),
+            CreateSource create => PrepareCreateSource(create, settings, topicCreator ?? host, isReplayed),
+            CreateAs create => PrepareCreateAs(create, settings, topicCreator ?? host, isReplayed),
+            CreateView create => PrepareCreateView(create, settings, topicCreator ?? host),
+            InsertInto insert => new QueryCreation(Catalog, settings, topicCreator ?? host, !isReplayed).Prepare(insert),
+            DropSource drop => PrepareDropSource(drop, isReplayed),
+            CreateType create => PrepareCreateType(create, isReplayed),
             DropType { IfExists: true } drop when !Catalog.Types.ContainsKey(drop.Name) => null,
             DropType drop => CheckAndReturn(new RemoveType(drop.Name)),
-            AlterSource alter => PrepareAlterSource(alter, isOld),
+            AlterSource alter => PrepareAlterSource(alter, isReplayed),
             PauseQuery pause => CheckAndReturn(new PauseOrResume(pause.Id, IsPaused: true)),
             ResumeQuery resume => CheckAndReturn(new PauseOrResume(resume.Id, IsPaused: false)),
             AlterSystem alter => new ChangeSetting(alter.Name, alter.Value),
@@ -187,6 +191,7 @@ internal sealed class Engine(
         switch (change)
         {
             case AddSource add:
+                // MayCreate throws if the name is no longer available.
                 Catalog.MayCreate(add.Source.Name, add.Source.IsTable, add.OrReplace, ifNotExists: false);
                 Replacement.Check(Catalog, add);
                 Catalog = Catalog.With(add.Source with { Registry = host.Schemas });
@@ -237,7 +242,7 @@ internal sealed class Engine(
         return startedQuery;
     }
 
-    private AddSource? PrepareCreateSource(CreateSource create, SqlSettings settings, IStreamHost maker, bool isOld)
+    private AddSource? PrepareCreateSource(CreateSource create, SqlSettings settings, IStreamHost topicCreator, bool isReplayed)
     {
         if (!Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists, create.IsReadOnly))
         {
@@ -245,11 +250,11 @@ internal sealed class Engine(
         }
 
         var catalog = Catalog;
-        var change = SourceCreation.Prepare(ViewCreation.Check(create, catalog), settings, maker, isOld);
+        var change = SourceCreation.Prepare(ViewCreation.Check(create, catalog), settings, topicCreator, isReplayed);
         return Replacement.Check(catalog, change);
     }
 
-    private AddQuery? PrepareCreateAs(CreateAs create, SqlSettings settings, IStreamHost maker, bool isOld)
+    private AddQuery? PrepareCreateAs(CreateAs create, SqlSettings settings, IStreamHost topicCreator, bool isReplayed)
     {
         if (!Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists))
         {
@@ -257,21 +262,21 @@ internal sealed class Engine(
         }
 
         var catalog = Catalog;
-        var change = new QueryCreation(catalog, settings, maker, !isOld).Prepare(create);
-        return Replacement.Check(catalog, change, isOld);
+        var change = new QueryCreation(catalog, settings, topicCreator, !isReplayed).Prepare(create);
+        return Replacement.Check(catalog, change, isReplayed);
     }
 
-    private AddQuery? PrepareCreateView(CreateView create, SqlSettings settings, IStreamHost maker)
+    private AddQuery? PrepareCreateView(CreateView create, SqlSettings settings, IStreamHost topicCreator)
     {
         if (!Catalog.MayCreate(create.Name, create.IsTable ?? true, orReplace: false, create.IfNotExists))
         {
             return null;
         }
 
-        return new ViewCreation(Catalog, settings, maker).Prepare(create);
+        return new ViewCreation(Catalog, settings, topicCreator).Prepare(create);
     }
 
-    private Change? PrepareDropSource(DropSource drop, bool isOld)
+    private Change? PrepareDropSource(DropSource drop, bool isReplayed)
     {
         if (!Catalog.Sources.ContainsKey(drop.Name))
         {
@@ -284,7 +289,7 @@ internal sealed class Engine(
                 SqlError.UndefinedTable, $"{drop.Name} does not exist. Add IF EXISTS to drop it only if it does.");
         }
 
-        if (!isOld)
+        if (!isReplayed)
         {
             CheckUnused(drop);
         }
@@ -292,14 +297,14 @@ internal sealed class Engine(
         return CheckAndReturn(CreateRemoval(drop));
     }
 
-    private Change? PrepareCreateType(CreateType create, bool isOld)
+    private Change? PrepareCreateType(CreateType create, bool isReplayed)
     {
         if (create.IfNotExists && Catalog.Types.ContainsKey(create.Name))
         {
             return null;
         }
 
-        var type = isOld ? create.Type : Nesting.CheckDepth(create.Name, create.Type);
+        var type = isReplayed ? create.Type : Nesting.CheckDepth(create.Name, create.Type);
         return CheckAndReturn(new AddType(create.Name, type));
     }
 
@@ -328,11 +333,11 @@ internal sealed class Engine(
 
         var topic = Find(drop.Name).Topic;
         var sourcesOnTopic = Sources.Where(source => source.Topic == topic && source.Name != drop.Name);
-        var others = string.Join(", ", sourcesOnTopic.Select(source => source.Name).Order(StringComparer.Ordinal));
-        if (drop.DeletesTopic && others.Length > 0)
+        var otherSourceNames = string.Join(", ", sourcesOnTopic.Select(source => source.Name).Order(StringComparer.Ordinal));
+        if (drop.DeletesTopic && otherSourceNames.Length > 0)
         {
             throw new SqlException(
-                $"The topic {topic} cannot be deleted while it also holds {others}. Drop those first, or leave out DELETE TOPIC.");
+                $"The topic {topic} cannot be deleted while it also holds {otherSourceNames}. Drop those first, or leave out DELETE TOPIC.");
         }
     }
 
@@ -342,8 +347,8 @@ internal sealed class Engine(
         { View: null } other when drop.IsView => throw SqlError.Of(
             SqlError.WrongObjectType,
             $"{drop.Name} is no materialized view. Use DROP {other.Kind.ToUpperInvariant()}."),
-        // A terminated view may leave its topic behind, as /ksql/terminate does with all topics that it is not asked to
-        // delete.
+        // A running view must be dropped together with its topic. A terminated view may leave its topic behind, because
+        // /ksql/terminate keeps all topics that it is not asked to delete.
         { View: not null }
             when drop is { IsView: false, DeletesTopic: false } && Queries.Any(query => query.Sink.Name == drop.Name) =>
             throw SqlError.Of(
@@ -352,10 +357,10 @@ internal sealed class Engine(
         var source => new RemoveSource(drop.Name, drop.IsView ? source.IsTable : drop.IsTable, drop.DeletesTopic),
     };
 
-    private AlterColumns PrepareAlterSource(AlterSource alter, bool isOld)
+    private AlterColumns PrepareAlterSource(AlterSource alter, bool isReplayed)
     {
         Catalog.Sources.GetValueOrDefault(alter.Name)?.CheckNotMaintained("ALTER");
-        return new AlterColumns(SourceAlteration.AddColumns(Catalog, alter, isOld));
+        return new AlterColumns(SourceAlteration.AddColumns(Catalog, alter, isReplayed));
     }
 
     private static SqlException CreateInUseError(string name, IEnumerable<string> readers) =>
@@ -478,8 +483,8 @@ internal sealed class Engine(
     }
 
     /// <summary>
-    /// Another node may have saved the same id at the same time. After a loss of statements, a number may come twice
-    /// too.
+    /// Finds an id that no query uses. The preferred id can be taken if another node saved the same id concurrently, or
+    /// if statements were lost and a statement number is used again.
     /// </summary>
     private string FindUnusedQueryId(AddQuery add, long number)
     {
@@ -561,7 +566,7 @@ internal sealed class Engine(
             var changed = query with { IsPaused = change.IsPaused, IsUnstartedCopy = false };
             if (query.IsUnstartedCopy && change.NewGroups?.GetValueOrDefault(query.Id) is { } group)
             {
-                // Without start offsets of any topic, the query reads each from its beginning.
+                // An empty set of start offsets makes the query read every topic from the beginning.
                 changed = changed with { Group = group, Begins = new Dictionary<string, TopicStart>() };
             }
 

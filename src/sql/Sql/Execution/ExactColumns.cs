@@ -7,8 +7,8 @@ namespace Milena.Sql.Execution;
 internal sealed record ExactColumns(IReadOnlyList<Column> Keys, IReadOnlyList<Column> Values, IPostgresViews Dialect)
 {
     /// <summary>
-    /// The name of <see cref="IPostgresViews.CreateFormat"/>. As a key format, it also says that a key of record types
-    /// may have other bytes than the stored one, so that keys must not be looked up.
+    /// The name of the format that <see cref="IPostgresViews.CreateFormat"/> creates. Key lookups must not be used with
+    /// this key format, because a key serialized with ksqlDB's types may differ from the stored bytes.
     /// </summary>
     public const string Format = "POSTGRES_JSON";
 }

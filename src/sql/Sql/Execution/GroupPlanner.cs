@@ -27,7 +27,7 @@ internal sealed class GroupPlanner
     private readonly Scope _scope;
     private readonly ISerde<object?[]> _rowSerde;
 
-    /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
+    /// <param name="firstSource">See <see cref="Execution.Plan.FirstSource"/>.</param>
     public GroupPlanner(
         FunctionCatalog functions, Input input, Query query, List<ResultItem> items, Source? firstSource)
     {
@@ -45,10 +45,10 @@ internal sealed class GroupPlanner
         _query = query;
         _items = items;
         CheckWindowBoundUsage();
-        if (FindAggregateCalls(query.GroupBy).FirstOrDefault() is { } grouped)
+        if (FindAggregateCalls(query.GroupBy).FirstOrDefault() is { } aggregateInGroupBy)
         {
             throw new SqlException(
-                $"The aggregate {grouped.Name} is computed from a group, so GROUP BY cannot use it.");
+                $"The aggregate {aggregateInGroupBy.Name} is computed from a group, so GROUP BY cannot use it.");
         }
 
         var compiler = new ExpressionCompiler(input.Scope, functions);
@@ -121,9 +121,9 @@ internal sealed class GroupPlanner
         var values = valueItems.ConvertAll(item => (item.Name, Value: compiler.Compile(item.Value)));
         var having = _query.Having is null
             ? null
-            : compiler.Condition(ReplaceWithGroupColumns(_query.Having, takesAliases: true));
+            : compiler.Condition(ReplaceWithGroupColumns(_query.Having, allowsAliases: true));
         var compiled = values.ConvertAll(value => value.Value);
-        // Most queries select their aggregates as they are, and need no row to compute them from.
+        // Fast path: most queries select their aggregates unchanged, so no intermediate group row is needed.
         var aggregateIndexes = valueItems.Select(FindSelectedAggregate).ToArray();
         var selectsOnlyAggregates = !aggregateIndexes.Contains(-1);
         var results = _query.Window is null ? BuildUnwindowed() : BuildWindowed(_query.Window);
@@ -409,7 +409,10 @@ internal sealed class GroupPlanner
         return results;
     }
 
-    /// <summary>The row that results are computed from.</summary>
+    /// <summary>
+    /// Creates the row on which SELECT and HAVING are evaluated: the grouping values, the results of the aggregates,
+    /// and the two window bounds.
+    /// </summary>
     private object?[] CreateGroupRow(object?[] state, KeyWindow? window)
     {
         var row = new object?[state.Length + 2];
@@ -426,11 +429,11 @@ internal sealed class GroupPlanner
     }
 
     /// <summary>Replaces grouping expressions and aggregate calls with references to the group's state.</summary>
-    /// <param name="takesAliases">
+    /// <param name="allowsAliases">
     /// Whether a name that is not part of a grouping expression or an aggregate may be an alias of a result.
     /// </param>
     /// <exception cref="SqlException">The expression uses a column that is neither grouped nor aggregated.</exception>
-    private Expression ReplaceWithGroupColumns(Expression expression, bool takesAliases = false) =>
+    private Expression ReplaceWithGroupColumns(Expression expression, bool allowsAliases = false) =>
         expression.ReplaceColumns(part =>
         {
             var text = ExpressionText.Of(_input.QualifyColumns(part));
@@ -456,7 +459,7 @@ internal sealed class GroupPlanner
                 return new ColumnReference(null, reference.Name);
             }
 
-            if (takesAliases && SelectAliases.Find(_query, reference) is { } aliased)
+            if (allowsAliases && SelectAliases.Find(_query, reference) is { } aliased)
             {
                 return ReplaceWithGroupColumns(aliased);
             }

@@ -8,7 +8,7 @@ internal interface IStreamHost
     /// <summary>Null if there is no schema registry. Formats with registered schemas are then refused.</summary>
     ISchemaRegistry? Schemas { get; }
 
-    /// <returns>Null where there is no such topic.</returns>
+    /// <returns>The topic's partition count, or null if the topic does not exist.</returns>
     int? PartitionsOf(string topic);
 
     /// <summary>Throws if the statement's user may not read a source of its query.</summary>
@@ -17,7 +17,7 @@ internal interface IStreamHost
     }
 
     /// <param name="replicas">Null for the cluster's default.</param>
-    /// <param name="settings">By Kafka's names.</param>
+    /// <param name="settings">The topic configuration, keyed by Kafka's configuration names.</param>
     void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings);
 
     /// <summary>
@@ -30,7 +30,7 @@ internal interface IStreamHost
 
     void Stop(string query);
 
-    /// <summary>Deletes the state of a query that was stopped for good.</summary>
+    /// <summary>Deletes the state of a query that was stopped permanently.</summary>
     void Forget(Plan plan)
     {
     }

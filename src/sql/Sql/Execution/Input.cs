@@ -6,10 +6,10 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>The rows that a query reads: those of a source, or of several that are joined.</summary>
+/// <summary>The input of a query: the rows of one source, or of a join of several sources.</summary>
 internal abstract class Input
 {
-    /// <summary>The source whose formats the results have, unless the statement names others.</summary>
+    /// <summary>The source whose formats the results inherit, unless the statement specifies formats.</summary>
     public abstract Source Source { get; }
 
     public abstract IReadOnlyList<Source> Sources { get; }
@@ -18,16 +18,19 @@ internal abstract class Input
 
     public abstract Scope Scope { get; }
 
-    /// <summary>The columns that a star stands for.</summary>
+    /// <summary>The columns that <c>*</c> expands to.</summary>
     public abstract IReadOnlyList<ScopeColumn> Selectable { get; }
 
     /// <summary>
-    /// The columns that a star stands for after PARTITION BY: the value columns first, and for joins also pseudocolumns
-    /// such as ROWTIME.
+    /// The columns that <c>*</c> expands to after PARTITION BY. The value columns come first. For joins, pseudocolumns
+    /// such as ROWTIME are included.
     /// </summary>
     public abstract IReadOnlyList<ScopeColumn> SelectableWithoutKey { get; }
 
-    /// <summary>The columns that a query must select to include its key: one from each list.</summary>
+    /// <summary>
+    /// For each part of the key, the columns that hold its value. To include the key, a query must select one column
+    /// from each list.
+    /// </summary>
     public abstract IReadOnlyList<IReadOnlyList<ColumnReference>> Keys { get; }
 
     /// <summary>
@@ -35,13 +38,13 @@ internal abstract class Input
     /// </summary>
     public abstract IReadOnlyList<Expression> SameAsKey { get; }
 
-    /// <summary>What error messages call the parts of the key.</summary>
+    /// <summary>The term that error messages use for a part of the key.</summary>
     public abstract string KeyRole { get; }
 
     /// <summary>The types of the record's key.</summary>
     public abstract IReadOnlyList<SqlType> KeyTypes { get; }
 
-    /// <summary>The windows of the keys; null where they have none.</summary>
+    /// <summary>The window definition of the keys; null if the keys are not windowed.</summary>
     public WindowClause? Window => Source.Window;
 
     /// <summary>
@@ -56,14 +59,14 @@ internal abstract class Input
     public abstract KStream<SqlKey, object?[]> Stream(StreamsBuilder builder);
 
     /// <summary>
-    /// The rows for a query that writes none of them to a store or an internal topic. Columns that it does not read may
-    /// be null.
+    /// Builds a stream in which columns that the query does not read may be null. Use it only if the query does not
+    /// write the input rows to a state store or an internal topic.
     /// </summary>
-    /// <param name="read">The names of the columns that it reads.</param>
+    /// <param name="read">The names of the columns that the query reads.</param>
     public virtual KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string> read) =>
         Stream(builder);
 
-    /// <remarks>Called where <see cref="IsTable"/> is true.</remarks>
+    /// <remarks>Call this only if <see cref="IsTable"/> is true.</remarks>
     public abstract KTable<SqlKey, object?[]> Table(StreamsBuilder builder);
 
     /// <summary>

@@ -12,8 +12,9 @@ namespace Milena.Sql.Execution;
 internal sealed record JoinPartitioning(Source? Source, ISerde<SqlKey> Keys)
 {
     /// <param name="movesStreams">
-    /// Whether a stream-table join repartitions the stream instead of the table. If the table is repartitioned, the
-    /// first stream records overtake it. Queries of earlier versions keep their original behavior.
+    /// Whether a stream-table join repartitions the stream instead of the table. Repartitioning the table delays its
+    /// rows, so the first stream records reach the join before them. False for queries created by earlier versions,
+    /// which keep their original behavior.
     /// </param>
     public static JoinPartitioning Of(JoinSide left, JoinSide right, bool movesStreams)
     {

@@ -3,10 +3,10 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Execution;
 
 /// <summary>Checks that a join is supported.</summary>
-/// <param name="isForeign">
+/// <param name="isForeignKeyJoin">
 /// Whether it is a foreign-key join: rows of the left table refer to rows of the right table.
 /// </param>
-internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause, bool isForeign)
+internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause, bool isForeignKeyJoin)
 {
     private string JoinText => $"{left.Input.Sources[^1].Name} {clause.Kind} {right.Input.Source.Name}";
 
@@ -32,13 +32,13 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
                 $"A stream looks up a table by its primary key, which {condition} does not name. Compare with that key.");
         }
 
-        if (isForeign && clause.Kind is "OUTER" or "RIGHT")
+        if (isForeignKeyJoin && clause.Kind is "OUTER" or "RIGHT")
         {
             throw new SqlException(
                 $"A join by foreign key cannot be a {KindText} JOIN ({JoinText}). Use JOIN or LEFT JOIN.");
         }
 
-        if (isForeign && left.Input is JoinedInput)
+        if (isForeignKeyJoin && left.Input is JoinedInput)
         {
             throw new SqlException(
                 $"{condition} joins by foreign key, which only the first join of a query can do. Put it first, or into a query of its own.");

@@ -13,6 +13,7 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
 
     public Expression Expression => expression;
 
+    /// <summary>The compiled join expression: this side's operand of the ON condition.</summary>
     public Compiled On { get; } = new ExpressionCompiler(input.Scope, functions).Compile(expression);
 
     /// <summary>Whether the join expression is already the key of the rows.</summary>
@@ -23,12 +24,12 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
     public IReadOnlyList<Expression> SameAsKey => IsKey ? input.SameAsKey : [input.QualifyColumns(expression)];
 
     /// <summary>
-    /// The records, keyed by the join expression and co-partitioned with the other side. Records with a null key are
-    /// dropped, because they cannot match. That is reported, unless the result is what SQL means by an inner join with
-    /// a null column.
+    /// Builds a stream that is keyed by the join expression and co-partitioned with the other side. Records with a null
+    /// key cannot match, and are dropped. Each drop is reported, except for a null non-key column in an inner join,
+    /// where SQL expects the row to be omitted.
     /// </summary>
     /// <param name="topic">The name of the repartition topic, if one is needed.</param>
-    /// <param name="isOuter">Whether the join gives results for rows of this side that have no partner.</param>
+    /// <param name="isOuter">Whether the join emits results for unmatched rows of this side.</param>
     public KStream<SqlKey, object?[]> BuildStream(
         StreamsBuilder builder, JoinPartitioning partitioning, string topic, bool isOuter)
     {
@@ -51,7 +52,7 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
             .Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
     }
 
-    /// <summary>As <see cref="BuildStream"/>, for a table.</summary>
+    /// <summary>Builds a table that is co-partitioned with the other side.</summary>
     public KTable<SqlKey, object?[]> BuildTable(StreamsBuilder builder, JoinPartitioning partitioning)
     {
         if (partitioning.IsSatisfiedBy(this))
