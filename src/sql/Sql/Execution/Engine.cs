@@ -152,22 +152,22 @@ internal sealed class Engine(
     /// Determines what a statement changes, and creates the topics and schemas that it needs. The catalog is not
     /// changed yet.
     /// </summary>
-    /// <param name="isReplayed">Whether the statement is replayed. It may have been accepted under other rules.</param>
-    /// <param name="topicCreator">Creates the topics and schemas; null for the host.</param>
+    /// <param name="isOld">Whether the statement is replayed. It may have been accepted under other rules.</param>
+    /// <param name="maker">Creates the topics and schemas; null for the host.</param>
     /// <returns>Null if there is nothing to change.</returns>
     /// <exception cref="SqlException">The statement is invalid, or is not a kind that changes the catalog.</exception>
-    public Change? Prepare(Statement statement, SqlSettings settings, bool isReplayed = false, IStreamHost? topicCreator = null) =>
+    public Change? Prepare(Statement statement, SqlSettings settings, bool isOld = false, IStreamHost? maker = null) =>
         statement switch
         {
-            CreateSource create => PrepareCreateSource(create, settings, topicCreator ?? host, isReplayed),
-            CreateAs create => PrepareCreateAs(create, settings, topicCreator ?? host, isReplayed),
-            CreateView create => PrepareCreateView(create, settings, topicCreator ?? host),
-            InsertInto insert => new QueryCreation(Catalog, settings, topicCreator ?? host, !isReplayed).Prepare(insert),
-            DropSource drop => PrepareDropSource(drop, isReplayed),
-            CreateType create => PrepareCreateType(create, isReplayed),
+            CreateSource create => PrepareCreateSource(create, settings, maker ?? host, isOld),
+            CreateAs create => PrepareCreateAs(create, settings, maker ?? host, isOld),
+            CreateView create => PrepareCreateView(create, settings, maker ?? host),
+            InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
+            DropSource drop => PrepareDropSource(drop, isOld),
+            CreateType create => PrepareCreateType(create, isOld),
             DropType { IfExists: true } drop when !Catalog.Types.ContainsKey(drop.Name) => null,
             DropType drop => CheckAndReturn(new RemoveType(drop.Name)),
-            AlterSource alter => PrepareAlterSource(alter, isReplayed),
+            AlterSource alter => PrepareAlterSource(alter, isOld),
             PauseQuery pause => CheckAndReturn(new PauseOrResume(pause.Id, IsPaused: true)),
             ResumeQuery resume => CheckAndReturn(new PauseOrResume(resume.Id, IsPaused: false)),
             AlterSystem alter => new ChangeSetting(alter.Name, alter.Value),
