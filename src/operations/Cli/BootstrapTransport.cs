@@ -5,23 +5,23 @@ using Milena.Wire;
 
 namespace Milena.Cli;
 
-/// <summary>Connects to brokers over TCP, and reports when none of those that the user named can be reached.</summary>
+/// <summary>Connects to brokers over TCP, and signals when none of the bootstrap brokers is reachable.</summary>
 /// <remarks>
-/// The client itself retries, as a service must. But a user who mistyped an address, or has not started a node, wants
-/// the error at once.
+/// The client library keeps retrying, which suits a long-running service. A command-line user who mistyped an address,
+/// or has not started a node, needs the error immediately.
 /// </remarks>
-/// <param name="server">The brokers that the user has named.</param>
-/// <param name="security">TLS and the login of the connections.</param>
+/// <param name="server">The comma-separated bootstrap addresses.</param>
+/// <param name="security">The TLS and authentication settings.</param>
 /// <param name="failed">
-/// Completes with the reason and a remedy when all addresses have failed; never once a broker has responded.
+/// Completed with an error message when all addresses have failed. Never completed after any broker has responded.
 /// </param>
 internal sealed class BootstrapTransport(
     string server, SecurityOptions security, TaskCompletionSource<string> failed, WaitIndicator waiting)
     : ITransport
 {
     /// <summary>
-    /// Even a busy broker completes the handshake sooner. A suspended broker never does, although its machine accepts
-    /// the connection.
+    /// Long enough for even a busy broker to complete the handshake. The timeout detects a suspended broker, whose
+    /// machine still accepts connections.
     /// </summary>
     private static readonly TimeSpan HandshakeTimeout = ResponseTimeout.FromSeconds(10);
 
@@ -34,7 +34,7 @@ internal sealed class BootstrapTransport(
     public bool RespondsInOrder => _inner.RespondsInOrder;
 
     /// <summary>
-    /// Completes when a connection to the broker has failed other than by a timeout, which a busy broker may cause.
+    /// Completes when a connection to the broker fails. Timeouts do not count, because the broker may only be busy.
     /// </summary>
     public Task WhenUnreachable(BrokerDescription broker) => GetFailureSignal(broker.Host, broker.Port).Task;
 

@@ -9,8 +9,8 @@ using Milena.Wire;
 namespace Milena.Cli;
 
 /// <summary>
-/// Client settings under their Kafka names. Those that only Java's clients have are ignored, since both may share a
-/// file.
+/// Client settings under their Kafka names. Settings that only the Java clients support are ignored, so that both kinds
+/// of client can share one file.
 /// </summary>
 internal sealed class ClientSettings
 {
@@ -51,11 +51,12 @@ internal sealed class ClientSettings
         }
     }
 
-    /// <summary>TLS and the login, as <c>security.protocol</c> asks for them.</summary>
+    /// <summary>The TLS and authentication options that <c>security.protocol</c> selects.</summary>
     public SecurityOptions Security { get; private init; }
 
     /// <summary>
-    /// Whether the settings call for a token, and have no other source of one than <c>milena login</c>.
+    /// Whether the settings require an OAuth token but name no token endpoint, so that it must come from
+    /// <c>milena login</c>.
     /// </summary>
     public bool AsksForLogin
     {
@@ -78,7 +79,7 @@ internal sealed class ClientSettings
 
     private string? Protocol => Find("security.protocol")?.ToUpperInvariant();
 
-    /// <summary>How to log in to a schema registry, or another service beside the brokers.</summary>
+    /// <summary>The authentication options for the schema registry and other HTTP services.</summary>
     /// <exception cref="CommandException">A setting is not understood.</exception>
     public SchemaRegistryOptions Services
     {
@@ -194,7 +195,7 @@ internal sealed class ClientSettings
 
     /// <param name="file">A .properties file; null for none.</param>
     /// <param name="warn">Receives a line for each unknown key, and if the file is not in Unicode.</param>
-    /// <exception cref="CommandException">It cannot be read.</exception>
+    /// <exception cref="CommandException">The file cannot be read.</exception>
     public static ClientSettings Read(string? file, Action<string> warn)
     {
         if (file is null)
@@ -202,7 +203,7 @@ internal sealed class ClientSettings
             return None;
         }
 
-        // In Kafka's tools, --config takes a topic's setting.
+        // In Kafka's tools, --config takes a topic setting as KEY=VALUE. Point users with that habit to --set.
         if (file.Contains('=', StringComparison.Ordinal) && !File.Exists(file))
         {
             throw new CommandException(
@@ -213,11 +214,12 @@ internal sealed class ClientSettings
     }
 
     /// <summary>These settings, with some of them replaced.</summary>
-    public ClientSettings With(IReadOnlyDictionary<string, string> more) =>
-        new(new Dictionary<string, string>(_settings.Where(setting => !more.ContainsKey(setting.Key)).Concat(more)));
+    public ClientSettings With(IReadOnlyDictionary<string, string> overrides) =>
+        new(new Dictionary<string, string>(_settings.Where(setting => !overrides.ContainsKey(setting.Key)).Concat(overrides)));
 
     /// <summary>
-    /// These settings with the saved login for the brokers, unless they name other credentials or disable its TLS.
+    /// Returns these settings with the saved login for the given brokers applied. The login is not used if the settings
+    /// specify other credentials, or would send its token without the TLS that it requires.
     /// </summary>
     public ClientSettings WithLogin(LoginStore logins, string server)
     {
@@ -243,7 +245,7 @@ internal sealed class ClientSettings
             }
             catch (CommandException e)
             {
-                // The client would retry after any other exception.
+                // Only LoginRefusedException stops the client from retrying.
                 throw new LoginRefusedException(e.Message);
             }
         }
@@ -258,7 +260,7 @@ internal sealed class ClientSettings
         return trustStore is not null || addresses.Exists(address => !address.IsLoopback);
     }
 
-    /// <summary>OAUTHBEARER, with the certificates of these settings.</summary>
+    /// <summary>Creates OAUTHBEARER security options that use the certificates from these settings.</summary>
     /// <exception cref="CommandException">A setting is not understood.</exception>
     public SecurityOptions SecurityWith(bool hasTls, Func<CancellationToken, ValueTask<string>> token)
     {

@@ -4,7 +4,7 @@ using Milena.Cli.Services;
 namespace Milena.Cli;
 
 /// <summary>
-/// A command that works on a cluster, or on a service beside it. It has the options that all of them share.
+/// A command that calls a cluster or one of its HTTP services. Adds the <see cref="SharedOptions"/> automatically.
 /// </summary>
 internal sealed class ClusterCommand : Command
 {
@@ -27,7 +27,7 @@ internal sealed class ClusterCommand : Command
         }
     }
 
-    /// <summary>As above, for work that succeeds or throws.</summary>
+    /// <summary>Creates a command whose handler returns no exit code: it either succeeds or throws.</summary>
     public ClusterCommand(
         string name, string summary, Func<Session, Task> work, string? notes = null, Service? service = null)
         : this(name, summary, WithSuccessExitCode(work), notes, service)
@@ -91,7 +91,7 @@ internal sealed class SharedOptions
 
     public Service? Service { get; }
 
-    /// <summary>Where <see cref="Service"/> is.</summary>
+    /// <summary>The option for the URL of <see cref="Service"/>.</summary>
     public Option<string?> Url { get; }
 
     public IReadOnlyList<Option> All => Service is null ? [Server, Config, Output] : [Url, Config, Output];

@@ -1,7 +1,7 @@
 namespace Milena.Cli;
 
-/// <summary>Finds the whole command that a user has meant.</summary>
-/// <param name="names">Those of all commands, such as <c>doctor</c> and <c>topic list</c>.</param>
+/// <summary>Suggests the command that a user probably meant to type.</summary>
+/// <param name="names">The full names of all commands, such as <c>doctor</c> and <c>topic list</c>.</param>
 internal sealed class CommandHints(IEnumerable<string> names)
 {
     private readonly ILookup<string, string?> _subcommands =
@@ -17,7 +17,7 @@ internal sealed class CommandHints(IEnumerable<string> names)
     private string? FindIntendedCommand(string first, string second)
     {
         var groups = _subcommands.Select(group => group.Key).ToList();
-        // Kafka's tools are named as in kafka-topics.sh.
+        // Also recognize the names of Kafka's tools, such as kafka-topics.sh.
         var word = first.Replace("kafka-", "", StringComparison.Ordinal).Replace(".sh", "", StringComparison.Ordinal);
         var isGroup = groups.Contains(word);
 

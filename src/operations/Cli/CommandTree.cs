@@ -21,18 +21,18 @@ using Milena.Model;
 namespace Milena.Cli;
 
 /// <summary>
-/// All commands except the one that starts a node: the cluster commands, which are created here, and those that the
-/// program adds.
+/// Dispatches the command line. It contains the built-in cluster commands and the commands that the host program adds,
+/// but does not run the command that starts a node.
 /// </summary>
 /// <param name="commands">
 /// If one name is a prefix of another, such as <c>sql</c> and <c>sql test</c>, the longer name must come first.
 /// </param>
-/// <param name="start">What the program does without a command.</param>
+/// <param name="start">The default command, which starts a node. Used here for help and completion.</param>
 public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? start = null)
 {
     public const string Program = "milena";
 
-    /// <summary>What shells call for <see cref="CompletionCommand"/>.</summary>
+    /// <summary>The hidden command that the shell scripts of <see cref="CompletionCommand"/> call.</summary>
     internal const string Complete = "complete";
 
     internal static readonly ParserConfiguration Parsing = new()
@@ -131,7 +131,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
     }
 
-    /// <summary>The cluster commands that begin with a word; null if none does.</summary>
+    /// <summary>Creates the command group with the given name; returns null if there is none.</summary>
     internal static Command? GroupOf(string word) => Array.Find(Groups, group => group.Name == word)?.Create();
 
     private static string FormatHelp(ICommand command) => $"usage: {Program} {command.Name} {command.Help}";

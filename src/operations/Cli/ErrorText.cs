@@ -23,18 +23,18 @@ internal static class ErrorText
         var nameEnd = error.Message.LastIndexOf("': ", StringComparison.Ordinal);
         if (isNotFound && nameEnd > 0)
         {
-            // Replace the broker's own sentence, which does not say where to look.
+            // Replace the broker's message with one that names the command for listing what exists.
             return $"{error.Message[..nameEnd]}': {explanation}.";
         }
 
         return error.Message.Replace($": {error.Code}.", $": {explanation}.", StringComparison.Ordinal);
     }
 
-    /// <summary><c>1 broker</c>, <c>2 brokers</c>.</summary>
-    public static string Count(long number, string what) => $"{number} {what}{(number == 1 ? "" : "s")}";
+    /// <summary>Formats a count with a singular or plural noun: <c>1 broker</c>, <c>2 brokers</c>.</summary>
+    public static string Count(long number, string noun) => $"{number} {noun}{(number == 1 ? "" : "s")}";
 
     /// <summary>
-    /// The client's message names its C# option. Users of commands know that setting by its Kafka name.
+    /// Replaces the C# option name in the client's message with the Kafka setting name that command-line users know.
     /// </summary>
     private static string ExplainMessageTooLarge(string message)
     {

@@ -42,7 +42,7 @@ internal static partial class HelpText
     /// <summary>The first mistake in what the user has typed, as a sentence; null where there is none.</summary>
     public static string? FirstErrorIn(ParseResult parsed)
     {
-        // The parser treats an unknown option as an argument, so look for it among those.
+        // The parser treats an unknown option as a positional argument, so search the arguments for a leading dash.
         var words = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .SelectMany(argument => argument.Tokens)
             .Concat(parsed.UnmatchedTokens.Select(word => new Token(word, TokenType.Argument, null!)));
@@ -57,7 +57,7 @@ internal static partial class HelpText
 
     private static string DescribeUnknownOption(string name, Command command)
     {
-        // Kafka's tools have --topic and --group where these commands take the name alone.
+        // Kafka's tools use options such as --topic and --group where these commands take a positional argument.
         if (command.Arguments.FirstOrDefault(
             argument => $"--{argument.Name}".Equals(name, StringComparison.OrdinalIgnoreCase)) is { } positional)
         {
@@ -96,6 +96,7 @@ internal static partial class HelpText
         return argument.Arity.MinimumNumberOfValues == 0 ? $"[{name}]" : name;
     }
 
+    // These patterns match the error messages of System.CommandLine.
     [GeneratedRegex("^Unrecognized command or argument '(.*)'", RegexOptions.Singleline)]
     private static partial Regex Unmatched();
 

@@ -6,8 +6,8 @@ using Milena.Schemas;
 namespace Milena.Sql;
 
 /// <summary>
-/// Distinguishes a node's own problem from a bad record, value or statement. Only something that is bad itself may be
-/// skipped.
+/// Distinguishes failures of the node from invalid records, values and statements. Input may be skipped only if the
+/// input itself is invalid.
 /// </summary>
 internal static class FailureClassifier
 {
@@ -33,7 +33,7 @@ internal static class FailureClassifier
     /// <summary>The registry's error codes are an HTTP status followed by two digits, such as 40401.</summary>
     private static bool IsNotFound(RegistryException error) => error.ErrorCode / 100 == 404;
 
-    /// <summary>A schema is incompatible or invalid. Every node gets this result.</summary>
+    /// <summary>Whether the schema is incompatible (409) or invalid (422). A retry on another node would fail too.</summary>
     private static bool IsSchemaRejected(RegistryException error) =>
         error.ErrorCode == 409 || error.ErrorCode / 100 is 409 or 422;
 }

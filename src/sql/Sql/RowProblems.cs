@@ -10,7 +10,7 @@ internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? 
 
 /// <summary>Reports what goes wrong with single rows, such as an expression that fails and becomes null.</summary>
 /// <remarks>
-/// The listener is ambient, so that evaluating a row costs nothing more as long as nothing goes wrong.
+/// The listener is ambient (async-local) rather than a parameter, so it adds no cost to rows that evaluate successfully.
 /// </remarks>
 internal static class RowProblems
 {
@@ -32,11 +32,12 @@ internal static class RowProblems
     }
 
     /// <summary>
-    /// Call it where a query asks whether a value is null: the query has then handled the failure itself.
+    /// Forgets the last failure. Called when a query tests a value for null, because the query thereby handles the
+    /// failure itself.
     /// </summary>
     public static void ClearFailure() => _failure = null;
 
-    /// <summary>Call it right after an expression has left a row out.</summary>
+    /// <summary>Returns and clears the failure for a row. Call it right after an expression has excluded the row.</summary>
     /// <returns>Null unless a part of the expression has failed for this row.</returns>
     public static RowProblem? TakeFailure(object?[]? row, Expression? expression)
     {
@@ -59,7 +60,7 @@ internal static class RowProblems
         Report(new RowProblem(drop, failure?.Error, row));
     }
 
-    /// <param name="problem">Null for none.</param>
+    /// <summary>Passes a problem to the listener. Does nothing for null.</summary>
     public static void Report(RowProblem? problem)
     {
         if (problem is not null)
@@ -68,7 +69,7 @@ internal static class RowProblems
         }
     }
 
-    /// <summary>The columns that an expression reads, without those that the planner has made up.</summary>
+    /// <summary>Lists the columns that an expression reads, except generated ones, whose names start with '$'.</summary>
     private static string? FormatColumnNames(Expression? expression)
     {
         if (expression is null)

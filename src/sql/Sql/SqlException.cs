@@ -8,14 +8,15 @@ public sealed class SqlException(string message, Exception? inner = null) : Exce
     /// <summary>PostgreSQL's SQLSTATE for the error; null for errors that only ksqlDB's dialect knows.</summary>
     public string? State { get; init; }
 
-    /// <summary>Where the error is in the statement, in characters from 1; null if that is not known.</summary>
+    /// <summary>The one-based character position of the error in the statement; null if it is unknown.</summary>
     public int? Position { get; init; }
 
-    /// <summary>Whether other work holds the memory that the statement needs.</summary>
+    /// <summary>Whether a retry may succeed, because other work currently holds the memory that is needed.</summary>
     internal bool IsRetriable { get; init; } = inner is SqlException { IsRetriable: true };
 
     /// <summary>
-    /// Limits a text that quotes a value or statement, because an error must be sent even if no memory can be reserved.
+    /// Truncates a message, which may quote a huge value or statement. Errors must stay small, because they are sent
+    /// even when no memory can be reserved.
     /// </summary>
     internal static string TruncateMessage(string text) =>
         text is { Length: > MaxQuotedLength } ? $"{CodePoints.Substring(text, 0, MaxQuotedLength)}…" : text;

@@ -5,7 +5,7 @@ using Milena.Operations.Access;
 
 namespace Milena.Cli.Access;
 
-/// <summary><c>milena acl</c>: what users may do.</summary>
+/// <summary><c>milena acl</c>: lists, adds, deletes and explains ACLs.</summary>
 internal static class AclCommands
 {
     private const string Prefixed = "--prefixed";
@@ -18,7 +18,8 @@ internal static class AclCommands
               milena acl allow alice produce --topic orders
               milena acl allow alice consume --topic orders --group billing
             """),
-        CreateAddCommand("deny", "keep a user from something, whatever other ACLs allow", AclPermission.Deny, null),
+        CreateAddCommand(
+            "deny", "keep a user from something, whatever other ACLs allow", AclPermission.Deny, notes: null),
         CreateDeleteCommand(),
         CreateWhyCommand(),
     };
@@ -93,12 +94,12 @@ internal static class AclCommands
         var resources = new ResourceOptions();
         var user = CreateUserOption();
         var yes = Options.Yes();
-        var only = new Option<string?>("--only")
+        var permissionOption = new Option<string?>("--only")
         {
             HelpName = "allow|deny",
             Description = "only ACLs that allow, or that deny",
         };
-        only.OneOf("allow", "deny");
+        permissionOption.OneOf("allow", "deny");
         var operation = new Option<string?>("--operation")
         {
             HelpName = "OPERATION",
@@ -119,7 +120,7 @@ internal static class AclCommands
                 throw new CommandException("Name a user with --user, or a resource, such as --topic orders.");
             }
 
-            var permission = session.Get(only) switch
+            var permission = session.Get(permissionOption) switch
             {
                 "allow" => AclPermission.Allow,
                 "deny" => AclPermission.Deny,
@@ -152,7 +153,7 @@ internal static class AclCommands
             session.Output.WriteResult($"Deleted {ErrorText.Count(count, "ACL")}.", ("deleted", count));
         }, "The ACLs of a user, those with a name, or those with both.")
         {
-            resources.All, user, only, operation, host, prefixed, literal, yes,
+            resources.All, user, permissionOption, operation, host, prefixed, literal, yes,
         };
     }
 

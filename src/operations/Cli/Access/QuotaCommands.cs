@@ -78,7 +78,7 @@ internal static class QuotaCommands
         return number;
     }
 
-    /// <summary>The options by which commands name what a quota is for.</summary>
+    /// <summary>The options that select a quota entity: a user, a client id or an IP address.</summary>
     private sealed class EntityOptions
     {
         private readonly Option<string?> _user = CreateEntityOption("--user", "USER", "users");
@@ -87,7 +87,7 @@ internal static class QuotaCommands
 
         public IReadOnlyList<Option> All => [_user, _clientId, _ip];
 
-        /// <returns>Null where the user names nothing.</returns>
+        /// <returns>Null if none of the options is given.</returns>
         public QuotaEntity? ReadEntity(Session session)
         {
             var entity = AccessAdministration.EntityOf(session.Get(_user), session.Get(_clientId), session.Get(_ip));

@@ -4,7 +4,7 @@ using Milena.Operations.Access;
 
 namespace Milena.Cli.Access;
 
-/// <summary>The options by which commands name what rules are for.</summary>
+/// <summary>The options that select the resources to which ACLs apply.</summary>
 internal sealed class ResourceOptions
 {
     private readonly Option<string[]> _topics = CreateResourceOption("--topic", "TOPIC")
@@ -24,7 +24,7 @@ internal sealed class ResourceOptions
         IncludesCluster = session.Get(_cluster),
     };
 
-    /// <summary>One filter for each resource that the user has named; one for all where there is none.</summary>
+    /// <summary>Creates one filter per named resource, or a single filter for all resources if none is named.</summary>
     public IEnumerable<AclFilter> CreateFilters(Session session, string? user, AclPattern pattern)
     {
         var principal = user is null ? null : AccessGrant.PrincipalOf(user);
@@ -42,7 +42,7 @@ internal sealed class ResourceOptions
         new(name) { HelpName = helpName, Description = "may be repeated; * for all", DefaultValueFactory = _ => [] };
 }
 
-/// <summary>What the commands for users, rules and quotas share.</summary>
+/// <summary>Helpers shared by the user, ACL and quota commands.</summary>
 internal static class AccessWords
 {
     /// <summary>Adds several options at once, for use in a command's collection initializer.</summary>
@@ -64,24 +64,25 @@ internal static class AccessWords
     }
 
     /// <summary>
-    /// What a command says of an empty list, which does not prove that the cluster has nothing to list.
+    /// Returns the message to print for an empty list. The list may be empty only because ACLs hide resources from this
+    /// client, in which case the message says so.
     /// </summary>
-    /// <param name="otherwise">The sentence for a client that is shown everything.</param>
+    /// <param name="defaultMessage">The message for a client that is allowed to see everything.</param>
     /// <param name="count">
-    /// How many resources the brokers have listed. They are asked nothing more if there are some.
+    /// The number of resources that the brokers listed. If it is not zero, no further request is sent.
     /// </param>
     public static async Task<string> DescribeEmptyAsync(
-        this Session session, AclResourceType type, int count, string otherwise)
+        this Session session, AclResourceType type, int count, string defaultMessage)
     {
         if (count != 0 || session.Output.IsJson)
         {
-            return otherwise;
+            return defaultMessage;
         }
 
         var mayHideResources = await session.Admin.MayHideAsync(type).ConfigureAwait(false);
-        return mayHideResources ? DescribeHiddenResources(RuleText.WordOf(type)) : otherwise;
+        return mayHideResources ? DescribeHiddenResources(RuleText.WordOf(type)) : defaultMessage;
     }
 
-    public static string DescribeHiddenResources(string what) =>
-        $"You may see no {what}. The cluster may have some that your permissions do not cover.";
+    public static string DescribeHiddenResources(string resourceKind) =>
+        $"You may see no {resourceKind}. The cluster may have some that your permissions do not cover.";
 }

@@ -4,7 +4,7 @@ using Milena.Operations.Access;
 
 namespace Milena.Cli.Access;
 
-/// <summary><c>milena role</c>: ready sets of access rules.</summary>
+/// <summary><c>milena role</c>: grants and revokes predefined sets of ACLs.</summary>
 internal static class RoleCommands
 {
     private const string Prefixed = "--prefixed";

@@ -81,7 +81,7 @@ internal static class UserCommands
         return mechanism;
     }
 
-    /// <returns>Null for all.</returns>
+    /// <returns>Null, meaning all mechanisms, if no name is given.</returns>
     private static List<ScramMechanism>? ParseMechanisms(string? name)
     {
         if (name is null)
@@ -112,7 +112,10 @@ internal static class UserCommands
         return readLine();
     }
 
-    /// <summary>Never guesses the encoding: the user could not log in with a password that was guessed wrong.</summary>
+    /// <summary>
+    /// Reads a password file. The encoding is never guessed, because a wrong guess would set a password that the user
+    /// cannot log in with.
+    /// </summary>
     private static string? ReadFirstLine(string path) => UserFiles.Read(path, bytes =>
     {
         using var lines = new UnicodeLines(new MemoryStream(bytes));

@@ -130,14 +130,14 @@ internal static class BackupCommands
         }
     }
 
-    /// <summary>A bar whose total is only known when the work has begun.</summary>
-    private sealed class LateProgress(Session session, string what) : IDisposable
+    /// <summary>A progress bar that is created on the first report, because the total is unknown until then.</summary>
+    private sealed class LateProgress(Session session, string label) : IDisposable
     {
         private Progress? _bar;
 
         public void Report(long done, long total)
         {
-            _bar ??= session.Progress(what, total);
+            _bar ??= session.Progress(label, total);
             _bar.Report(done);
         }
 

@@ -4,7 +4,7 @@ using Milena.Operations.Backup;
 
 namespace Milena.Cli.Backup;
 
-/// <summary>The argument that says where a backup is, and the options of buckets.</summary>
+/// <summary>The command-line argument for a backup's location, with the options for object store buckets.</summary>
 internal sealed class BackupLocation(string name, string description)
 {
     private const string EndpointName = "--endpoint-url";
@@ -12,7 +12,7 @@ internal sealed class BackupLocation(string name, string description)
     private const string AccountVariable = "AZURE_STORAGE_ACCOUNT";
     private const string GoogleCredentialsVariable = "GOOGLE_APPLICATION_CREDENTIALS";
 
-    /// <summary>How long a store may stay silent.</summary>
+    /// <summary>How long to wait for an object store to respond.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private static readonly S3SettingNames S3Names = new(
@@ -126,7 +126,7 @@ internal sealed class BackupLocation(string name, string description)
             Account = ReadEnvironmentVariable(AccountVariable),
             Key = ReadEnvironmentVariable(AzureNames.Key),
             SasToken = ReadEnvironmentVariable(AzureNames.SasToken),
-            // A connection string names its own server, and the option must win.
+            // Ignore the connection string if --endpoint-url is given, because its endpoint would override the option.
             ConnectionString = url is null ? ReadEnvironmentVariable("AZURE_STORAGE_CONNECTION_STRING") : null,
             RequestTimeout = Timeout,
         };
@@ -141,7 +141,8 @@ internal sealed class BackupLocation(string name, string description)
     }
 
     /// <summary>
-    /// Without a URL, Google's library reads the variable itself, and takes more kinds of credentials from it.
+    /// Opens a GCS bucket. The key path is passed only for a custom endpoint. Otherwise Google's library reads
+    /// GOOGLE_APPLICATION_CREDENTIALS itself, and supports more kinds of credentials that way.
     /// </summary>
     private static GcsBucket OpenGcs(BucketAddress location, string? url) => new(
         new GcsSettings

@@ -17,10 +17,10 @@ internal sealed class Latencies(long records)
     private Part _total = new(Stopwatch.GetTimestamp());
     private Part _window = new(Stopwatch.GetTimestamp());
 
-    /// <param name="begun">When the record was due, as a timestamp of the stopwatch.</param>
-    public void Add(long begun)
+    /// <param name="startTimestamp">The <see cref="Stopwatch"/> timestamp at which the record was due to be sent.</param>
+    public void Add(long startTimestamp)
     {
-        var ticks = Stopwatch.GetElapsedTime(begun).Ticks;
+        var ticks = Stopwatch.GetElapsedTime(startTimestamp).Ticks;
         lock (_lock)
         {
             if (_total.Count % _sampleInterval == 0)
@@ -33,7 +33,7 @@ internal sealed class Latencies(long records)
         }
     }
 
-    /// <summary>What was added since the last call.</summary>
+    /// <summary>Summarizes the latencies added since the last call, and starts a new report window.</summary>
     public Summary NextWindow()
     {
         lock (_lock)
@@ -44,7 +44,7 @@ internal sealed class Latencies(long records)
         }
     }
 
-    /// <summary>Everything, from the beginning until now.</summary>
+    /// <summary>Summarizes all latencies added so far.</summary>
     public Summary Total()
     {
         lock (_lock)
@@ -53,16 +53,16 @@ internal sealed class Latencies(long records)
         }
     }
 
-    /// <returns>For each share, the latency in milliseconds that this share of the records did not exceed.</returns>
-    /// <param name="shares">Ascending, below 1.</param>
-    public double[] Percentiles(params double[] shares)
+    /// <param name="quantiles">Ascending fractions below 1, such as 0.99 for the 99th percentile.</param>
+    /// <returns>The latency in milliseconds at each quantile.</returns>
+    public double[] Percentiles(params double[] quantiles)
     {
         lock (_lock)
         {
             var count = (int)((_total.Count + _sampleInterval - 1) / _sampleInterval);
             var sorted = _samples[..count];
             Array.Sort(sorted);
-            return [.. shares.Select(share => count == 0 ? 0 : sorted[(int)(share * count)] / TicksPerMs)];
+            return [.. quantiles.Select(quantile => count == 0 ? 0 : sorted[(int)(quantile * count)] / TicksPerMs)];
         }
     }
 
@@ -72,7 +72,8 @@ internal sealed class Latencies(long records)
         public double RecordsPerSecond => Records / Elapsed.TotalSeconds;
     }
 
-    private struct Part(long begun)
+    /// <summary>The count, sum and maximum of the latencies in one period.</summary>
+    private struct Part(long startTimestamp)
     {
         private long _sum;
         private long _max;
@@ -87,6 +88,6 @@ internal sealed class Latencies(long records)
         }
 
         public readonly Summary Summarize() =>
-            new(Count, Stopwatch.GetElapsedTime(begun), Count == 0 ? 0 : _sum / TicksPerMs / Count, _max / TicksPerMs);
+            new(Count, Stopwatch.GetElapsedTime(startTimestamp), Count == 0 ? 0 : _sum / TicksPerMs / Count, _max / TicksPerMs);
     }
 }

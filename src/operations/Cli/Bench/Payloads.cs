@@ -15,8 +15,8 @@ public static class Payloads
     /// <summary>The number of bytes at the start of a value that can carry a timestamp.</summary>
     public const int StampBytes = sizeof(long);
 
-    // Larger than any batch, so that no codec sees a value twice, but small enough not to push the broker's pages out
-    // of memory.
+    // The total size of the generated values. It exceeds any batch, so that a compression codec never sees a value
+    // twice, but is small enough not to evict the broker's pages from memory.
     private const int PoolBytes = 8 << 20;
     private const int MaxValues = 65_536;
     private const int MinValues = 4;

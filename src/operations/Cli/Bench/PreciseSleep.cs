@@ -12,7 +12,7 @@ public static partial class PreciseSleep
     {
         if (OperatingSystem.IsWindows() || !Environment.Is64BitProcess)
         {
-            // Here only whole milliseconds are available.
+            // These platforms fall back to Thread.Sleep, which takes whole milliseconds.
             Thread.Sleep(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)));
             return;
         }
@@ -23,7 +23,7 @@ public static partial class PreciseSleep
             Nanoseconds = time.Ticks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick,
         };
         // A signal may end the sleep early. The caller checks the clock again.
-        _ = NanoSleep(request, 0);
+        _ = NanoSleep(request, remaining: 0);
     }
 
     [StructLayout(LayoutKind.Sequential)]

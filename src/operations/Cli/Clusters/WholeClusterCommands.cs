@@ -58,7 +58,7 @@ internal static class WholeClusterCommands
                 ("checked", health.Facts.At));
             return health.IsHealthy ? ExitCodes.Success : ExitCodes.Failure;
 
-            // A number stays a number in JSON.
+            // Text output shows "unknown" if the metadata is unconfirmed. JSON output always has a number.
             object FormatMetadataCount(int count) =>
                 health.Facts.IsMetadataConfirmed || session.Output.IsJson ? count : HealthText.Unknown;
 

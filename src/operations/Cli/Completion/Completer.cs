@@ -12,7 +12,7 @@ namespace Milena.Cli.Completion;
 internal sealed partial class Completer(
     Func<string, Command?> groups, IReadOnlyList<Suggestion> first, IReadOnlyList<ICommand> others, ICommand? start)
 {
-    /// <param name="line">From the program's name to the cursor.</param>
+    /// <param name="line">The command line from the program's name up to the cursor.</param>
     public IEnumerable<Suggestion> Complete(string line)
     {
         var words = CommandLineParser.SplitCommandLine(line).Skip(1).ToList();
@@ -111,6 +111,7 @@ internal sealed partial class Completer(
         IEnumerable<System.CommandLine.Completions.CompletionItem> items) =>
         items.Select(item => new Suggestion(item.Label, item.Detail ?? ""));
 
+    /// <summary>Matches an option in a help text, such as "  -f, --file", and captures its long name.</summary>
     [GeneratedRegex(@"^\s+(?:-\w, )?(?<name>--[a-z][a-z-]*)", RegexOptions.Multiline)]
     private static partial Regex OptionLine();
 }

@@ -1,6 +1,6 @@
 namespace Milena.Cli.Completion;
 
-/// <summary>Prints a script that has a shell complete the program's commands, options and names.</summary>
+/// <summary>Prints a shell script that enables tab completion of commands, options and resource names.</summary>
 internal sealed class CompletionCommand : ICommand
 {
     private static readonly Dictionary<string, string> Scripts = new()

@@ -41,8 +41,8 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
     }
 
     /// <summary>
-    /// A help text has a usage line, paragraphs, and indented lines: rows of a table with their further lines, or
-    /// examples.
+    /// Converts one help text to roff. The text consists of a usage line, paragraphs and indented lines. An indented
+    /// line is a table row, the continuation of a row, or an example.
     /// </summary>
     private static IEnumerable<string> FormatSection(string name, string help)
     {
@@ -60,7 +60,7 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
                 _ when row.Success =>
                     $".TP\n\\fB{EscapeRoff(row.Groups["term"].Value)}\\fR\n{EscapeRoff(row.Groups["text"].Value)}",
                 [' ', ..] when !isInRow => $".nf\n{EscapeRoff(line)}\n.fi",
-                // A line that begins a sentence may follow one that ends in a command, without a full stop.
+                // Break before a new sentence, because the previous line may end in a command without a full stop.
                 _ when line.Trim() is [>= 'A' and <= 'Z', >= 'a' and <= 'z', ..] sentence =>
                     $".br\n{EscapeRoff(sentence)}",
                 _ => EscapeRoff(line.Trim()),
@@ -69,13 +69,15 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
     }
 
     /// <summary>
-    /// Roff takes a leading dot for a request, and would print hyphens and quotes in forms that a shell does not know.
+    /// Escapes text for roff. Otherwise a leading dot would start a roff request, and hyphens and quotes would be
+    /// typeset as characters that cannot be pasted into a shell.
     /// </summary>
     private static string EscapeRoff(string text) => @"\&" + Padding().Replace(text, " ")
         .Replace(@"\", @"\e", StringComparison.Ordinal).Replace("-", @"\-", StringComparison.Ordinal)
         .Replace("'", @"\(aq", StringComparison.Ordinal).Replace("~", @"\(ti", StringComparison.Ordinal);
 
-    // A single space may follow the longest terms of a table.
+    // Matches an indented table row: a term, two or more spaces, and a description. After a long term of the form
+    // "--option VALUE", a single space is enough.
     [GeneratedRegex(@"^ {2,4}(?:(?<term>--\S+ [A-Z:]+) (?=[a-z])|(?<term>\S+(?: \S+){0,4}) {2,})(?<text>\S.*)")]
     private static partial Regex Row();
 

@@ -17,16 +17,16 @@ namespace Milena.Cli.Diagnostics;
 /// Collects the parts of a debug bundle. Most are the JSON of other commands, each with its own connection and time
 /// limits.
 /// </summary>
-/// <param name="shared">The options by which those commands reach the brokers.</param>
-internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnections services)
+/// <param name="connectionArguments">The arguments, such as --server, with which those commands reach the brokers.</param>
+internal sealed class DebugBundle(IReadOnlyList<string> connectionArguments, ServiceConnections services)
 {
-    /// <summary>How much of a log's end is taken.</summary>
+    /// <summary>The maximum number of characters taken from the end of a log.</summary>
     private const int MaxLogCharacters = 16 << 20;
 
     private const int MaxConcurrency = 4;
 
     /// <summary>
-    /// Limits the runs of a describe command, since each may wait for a broker that does not respond.
+    /// The maximum number of failed runs of a describe command. Each run may wait for an unresponsive broker.
     /// </summary>
     private const int MaxFailures = 5;
 
@@ -97,7 +97,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
             parts, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency }, async (part, _) => await part());
     }
 
-    /// <summary>Hides secrets only now, when those of all parts are known.</summary>
+    /// <summary>Writes all parts. Secrets are redacted only here, because one part may quote a secret found in another.</summary>
     public void WriteTo(ZipArchive zip)
     {
         _parts["missing.txt"] = string.Concat(Missing.Select(line => $"{line}\n"));
@@ -123,7 +123,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
 
     private static async Task<string> ReadLogTailAsync(string path)
     {
-        // Reads all of it, since a pipe cannot seek, and only its start tells the encoding.
+        // Read from the start instead of seeking: a pipe cannot seek, and the byte order mark determines the encoding.
         using var reader = new StreamReader(
             new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
         var blocks = new Queue<string>();
@@ -185,31 +185,31 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
     {
         var listed = await CollectCommandOutputAsync($"{kind}s/list.jsonl", [kind, "list", .. options]);
         var names = listed.Select(node => $"{node?[kind]}").ToList();
-        var done = 0;
-        for (var runs = 0; done < names.Count && runs < MaxFailures; runs++)
+        var processedCount = 0;
+        for (var runs = 0; processedCount < names.Count && runs < MaxFailures; runs++)
         {
             var described =
-                await CollectCommandOutputAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[done..]]);
+                await CollectCommandOutputAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[processedCount..]]);
             // The command ends at the first name that fails, such as one that was deleted meanwhile. Skip that name.
-            done += described.Count + 1;
-            if (done < names.Count && runs + 1 == MaxFailures)
+            processedCount += described.Count + 1;
+            if (processedCount < names.Count && runs + 1 == MaxFailures)
             {
                 _missing.Enqueue(
-                    $"{kind}s/details.jsonl: After {MaxFailures} failures, the last {names.Count - done} are left out.");
+                    $"{kind}s/details.jsonl: After {MaxFailures} failures, the last {names.Count - processedCount} are left out.");
             }
         }
     }
 
-    /// <returns>What the command has written, also if it has failed later.</returns>
+    /// <returns>The JSON lines that the command wrote, even if it failed afterwards.</returns>
     private async Task<List<JsonNode?>> CollectCommandOutputAsync(string name, params string[] words)
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter();
         var optionsEnd = words.TakeWhile(word => word != "--").Count();
         var exitCode = await new CommandTree([]).RunAsync(
-            [.. words[..optionsEnd], .. shared, "--output", "json", .. words[optionsEnd..]],
+            [.. words[..optionsEnd], .. connectionArguments, "--output", "json", .. words[optionsEnd..]],
             new Terminal(output, errors));
-        // The exit code 1 without an error is a response, such as that the cluster is not healthy.
+        // Exit code 1 without an error message is a valid negative result, such as an unhealthy cluster.
         if (exitCode != ExitCodes.Success && errors.ToString().Trim() is { Length: > 0 } error)
         {
             _missing.Enqueue(
@@ -245,7 +245,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
             return JsonNode.Parse(json)?.ToJsonString() ?? "null";
         });
 
-    /// <summary>These ports take no login, so the user's is not sent there.</summary>
+    /// <summary>Fetches a node's metrics. The metrics port has no authentication, so no credentials are sent.</summary>
     private Task CollectMetricsAsync(string url, int number) => CollectPartAsync($"metrics/{number}.txt", async () =>
     {
         using var http = ServiceConnections.Open(url, "--metrics", ClientSettings.None);

@@ -47,7 +47,7 @@ internal static class DebugCommands
                 var bundle = new DebugBundle(connectionArguments, connections);
                 try
                 {
-                    // Open it first: a wrong path should not show only after all the waiting.
+                    // Create the file first, so that an invalid path fails before the slow collection starts.
                     await using var zip = new ZipArchive(CreateOwnerOnlyFile(path), ZipArchiveMode.Create);
                     await bundle.CollectAsync(session.Get(metrics)!, session.Get(logs)!);
                     bundle.WriteTo(zip);

@@ -6,7 +6,7 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Cli.Diagnostics;
 
-/// <summary><c>milena doctor</c>.</summary>
+/// <summary><c>milena doctor</c>: checks a cluster and the local machine for problems, and suggests fixes.</summary>
 internal static class DoctorCommand
 {
     public static Command Create()
@@ -73,7 +73,7 @@ internal static class DoctorCommand
     /// Reads the cluster's facts. If no broker responds, the machine's facts are still returned, because they may show
     /// why.
     /// </summary>
-    private static async Task<(Facts Facts, Finding? Silence)> ReadClusterFactsAsync(
+    private static async Task<(Facts Facts, Finding? ConnectionFailure)> ReadClusterFactsAsync(
         Session session, MachineFacts? machine)
     {
         if (session.Server.Contains("://", StringComparison.Ordinal))

@@ -3,7 +3,7 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Cli.Diagnostics;
 
-/// <summary>States in a word or two. Scripts match these words, so they stay as they were released.</summary>
+/// <summary>Formats health states as short labels. Scripts match these labels, so they must not change.</summary>
 internal static class HealthText
 {
     public const string Unknown = "unknown";
@@ -16,7 +16,7 @@ internal static class HealthText
     public static string OfDirectory(HealthState state) =>
         state.Worst == SymptomKind.FailedDirectory ? nameof(ErrorCode.KafkaStorageError) : FormatSymptom(state.Worst);
 
-    /// <summary>With the number of partitions that have each symptom.</summary>
+    /// <summary>Formats a topic's health, with the number of partitions that have each symptom.</summary>
     public static string OfTopic(HealthState state)
     {
         if (state.Worst is null or SymptomKind.Unknown)

@@ -7,7 +7,7 @@ using Milena.Operations.Groups;
 
 namespace Milena.Cli.Groups;
 
-/// <summary><c>milena group</c>: consumers and how far they have read.</summary>
+/// <summary><c>milena group</c>: consumer groups, their offsets and their lag.</summary>
 internal static class GroupCommands
 {
     public static Command Create() =>

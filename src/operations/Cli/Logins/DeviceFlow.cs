@@ -9,7 +9,7 @@ namespace Milena.Cli.Logins;
 /// <param name="wait">Pauses between two requests for the tokens.</param>
 internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<TimeSpan, CancellationToken, Task> wait)
 {
-    /// <summary>The RFC's default interval, and its step for slowing down.</summary>
+    /// <summary>The RFC's default polling interval, and the amount added after a slow_down response.</summary>
     private static readonly TimeSpan PollIntervalStep = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan UnknownLifetime = TimeSpan.FromMinutes(10);
@@ -32,14 +32,14 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
             form["code_verifier"] = verifier;
         }
 
-        // verification_url is Google's name.
+        // Google sends verification_url instead of the standard verification_uri.
         var url = device["verification_uri_complete"]
             ?? device["verification_url"] ?? device.Required("verification_uri");
         screen.WriteLine(SafeText.Line($"Open {url} and confirm the code {device.Required("user_code")}"));
         var interval = TimeSpan.FromSeconds(
             Math.Clamp((device.Seconds("interval") ?? PollIntervalStep).TotalSeconds, 1, 60));
-        for (var timeLeft = device.Seconds("expires_in") ?? UnknownLifetime; timeLeft
-            > TimeSpan.Zero; timeLeft -= interval)
+        var codeLifetime = device.Seconds("expires_in") ?? UnknownLifetime;
+        for (var timeLeft = codeLifetime; timeLeft > TimeSpan.Zero; timeLeft -= interval)
         {
             await wait(interval, cancellation).ConfigureAwait(false);
             try
@@ -64,7 +64,8 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
     }
 
     /// <summary>
-    /// PKCE is no part of this grant, so it is used only on demand. Keycloak demands it of a client that enforces PKCE.
+    /// Requests a device code. PKCE is not part of this grant, so it is added only if the provider rejects the request
+    /// without it, as Keycloak does for clients that enforce PKCE.
     /// </summary>
     private async Task<(OidcResponse Device, string? Verifier)> RequestDeviceCodeAsync(
         string scopes, CancellationToken cancellation)

@@ -57,7 +57,9 @@ internal static class LoginCommands
         }
     }
 
-    /// <summary>A saved login that the brokers reject would make each later command fail.</summary>
+    /// <summary>
+    /// Checks that a broker accepts the token before the login is saved. A rejected login would break all later commands.
+    /// </summary>
     private static async Task VerifyAtBrokersAsync(Session session, SavedLogin login)
     {
         var options = session.Settings.Client;

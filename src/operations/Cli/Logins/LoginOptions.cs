@@ -4,8 +4,8 @@ using Milena.Cli.Services;
 namespace Milena.Cli.Logins;
 
 /// <summary>
-/// The options of <c>milena login</c>. Each falls back on the file of <c>--config</c>, and then on the cluster's last
-/// login.
+/// The options of <c>milena login</c>. A missing option is taken from the <c>--config</c> file, or else from the
+/// previous login to the same cluster.
 /// </summary>
 internal sealed class LoginOptions
 {
@@ -31,19 +31,19 @@ internal sealed class LoginOptions
 
     /// <returns>A login that has no tokens yet.</returns>
     /// <exception cref="CommandException">A value is missing or invalid.</exception>
-    public SavedLogin Read(Session session, SavedLogin? last)
+    public SavedLogin Read(Session session, SavedLogin? previousLogin)
     {
         var settings = session.Settings;
         var issuer = FindOptionOrSetting(_issuer, IssuerKey)
-            ?? last?.Issuer ?? throw CreateMissingOptionError(_issuer, IssuerKey);
-        var lastAtIssuer = last?.Issuer == issuer ? last : null;
+            ?? previousLogin?.Issuer ?? throw CreateMissingOptionError(_issuer, IssuerKey);
+        var sameIssuerLogin = previousLogin?.Issuer == issuer ? previousLogin : null;
         var clientId = FindOptionOrSetting(_clientId, ClientIdKey)
-            ?? lastAtIssuer?.ClientId ?? throw CreateMissingOptionError(_clientId, ClientIdKey);
-        var brokers = lastAtIssuer?.Brokers ?? SavedLogin.BrokersIn(session.Server);
+            ?? sameIssuerLogin?.ClientId ?? throw CreateMissingOptionError(_clientId, ClientIdKey);
+        var brokers = sameIssuerLogin?.Brokers ?? SavedLogin.BrokersIn(session.Server);
         var impliesTls = settings.ImpliesTls(brokers);
         var hasTls = settings.Find("security.protocol")?.ToUpperInvariant() switch
         {
-            null => last?.HasTls ?? impliesTls,
+            null => previousLogin?.HasTls ?? impliesTls,
             "SASL_SSL" when settings.AsksForLogin => true,
             "SASL_PLAINTEXT" when settings.AsksForLogin => false,
             _ => throw new CommandException(
@@ -51,15 +51,15 @@ internal sealed class LoginOptions
         };
         var usesIdToken = FindOptionOrSetting(_token, TokenKey) switch
         {
-            null => lastAtIssuer?.UsesIdToken ?? false,
+            null => sameIssuerLogin?.UsesIdToken ?? false,
             "access" => false,
             "id" => true,
             var other => throw new CommandException($"The token type is access or id, not '{other}'."),
         };
-        var savedSecret = lastAtIssuer?.ClientId == clientId ? lastAtIssuer.ClientSecret : null;
+        var savedSecret = sameIssuerLogin?.ClientId == clientId ? sameIssuerLogin.ClientSecret : null;
         var secret = settings.Find(SecretKey) ?? savedSecret;
-        var scopes = FindOptionOrSetting(_scopes, ScopesKey)?.Replace(',', ' ') ?? lastAtIssuer?.Scopes;
-        Uri[] services = [.. ReadServiceUrls(session).Union(lastAtIssuer?.Services ?? [])];
+        var scopes = FindOptionOrSetting(_scopes, ScopesKey)?.Replace(',', ' ') ?? sameIssuerLogin?.Scopes;
+        Uri[] services = [.. ReadServiceUrls(session).Union(sameIssuerLogin?.Services ?? [])];
         return new SavedLogin(brokers, hasTls, services, issuer, clientId, secret, scopes, usesIdToken);
 
         string? FindOptionOrSetting(Option<string?> option, string key) => session.Get(option) ?? settings.Find(key);

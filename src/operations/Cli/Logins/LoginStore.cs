@@ -4,7 +4,7 @@ using Milena.Operations.Oidc;
 namespace Milena.Cli.Logins;
 
 /// <summary>
-/// The user's logins, in a file that only the user reads. Failures are <see cref="CommandException"/>s.
+/// Stores the user's logins in a file that only the user can read. Methods throw <see cref="CommandException"/> on failure.
 /// </summary>
 internal sealed class LoginStore(string path, TimeProvider time)
 {
@@ -70,7 +70,7 @@ internal sealed class LoginStore(string path, TimeProvider time)
     private async Task RenewTokenAsync(SavedLogin login)
     {
         var now = time.GetUtcNow();
-        // Another command may have renewed it while this one waited for the lock.
+        // Another process may have renewed the token while this one waited for the lock.
         var dueAt = login.RefreshToken is null ? login.ExpiresAt : login.RenewAt;
         if (now < dueAt)
         {
@@ -86,7 +86,7 @@ internal sealed class LoginStore(string path, TimeProvider time)
         }
         catch (OidcException e) when (e.Error is null && time.GetUtcNow() < login.ExpiresAt)
         {
-            // The token outlasts a short outage of the provider.
+            // The provider is unreachable, but the token is still valid. Retry after half of its remaining lifetime.
             renewed = login with { RenewAt = now + ((login.ExpiresAt - now) / 2) };
         }
         catch (OidcException e) when (e.Error is null)
@@ -124,7 +124,7 @@ internal sealed class LoginStore(string path, TimeProvider time)
     private Task WriteLoginsAsync(IEnumerable<SavedLogin> logins) =>
         SecretFile.WriteAsync(path, JsonSerializer.Serialize(logins, JsonOptions));
 
-    /// <summary>Commands take turns, because a provider may end the login when a refresh token is used twice.</summary>
+    /// <summary>Serializes changes across processes, because a provider may revoke a login whose refresh token is reused.</summary>
     private async Task RunUnderFileLockAsync(Func<Task> change)
     {
         try

@@ -4,8 +4,8 @@ using Milena.Operations.Oidc;
 namespace Milena.Cli.Logins;
 
 /// <summary>
-/// The result of <c>milena login</c>: tokens, and the only addresses that get them. Its properties are the format of a
-/// file.
+/// The result of <c>milena login</c>: the tokens, and the only addresses to which they may be sent. This record is
+/// serialized to logins.json, so its properties define the file format.
 /// </summary>
 /// <param name="Brokers">Each as <c>HOST:PORT</c>.</param>
 /// <param name="HasTls">Whether the brokers get the token only over TLS.</param>
@@ -24,7 +24,8 @@ internal sealed record SavedLogin(
     private static readonly TimeSpan UnknownLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Stays the same through renewals, so that a connection to a broker never continues as another user.
+    /// Identifies the login across token renewals. A new login gets a new id, so that an open broker connection never
+    /// reauthenticates as a different user.
     /// </summary>
     public Guid Id { get; init; } = Guid.NewGuid();
 
@@ -51,7 +52,7 @@ internal sealed record SavedLogin(
         return OidcResponse.Parse(Base64Url.DecodeFromChars(claims));
     }
 
-    /// <summary>A client may ask any of its bootstrap servers, so all of them must be known.</summary>
+    /// <summary>Whether the login covers all given bootstrap servers. The client may send the token to any of them.</summary>
     public bool IsFor(string server)
     {
         var bootstrapServers = BrokersIn(server);
@@ -78,11 +79,12 @@ internal sealed record SavedLogin(
         };
     }
 
-    /// <summary>Without secrets.</summary>
+    /// <summary>Returns only the broker addresses, so that tokens and secrets are never printed.</summary>
     public override string ToString() => string.Join(',', Brokers);
 
     /// <summary>
-    /// A duration instead of an expiry time, because this machine's clock may differ from the provider's.
+    /// Returns the token's lifetime. Its absolute expiry time is not used, because the local clock may differ from the
+    /// provider's.
     /// </summary>
     private static TimeSpan GetLifetime(OidcResponse? claims, OidcResponse tokens)
     {

@@ -5,7 +5,7 @@ using Milena.Wire;
 
 namespace Milena.Cli.Mirrors;
 
-/// <summary><c>milena mirror</c>: follows another cluster, and moves its topics here and back.</summary>
+/// <summary><c>milena mirror</c>: replicates topics from another cluster, with cutover and failback.</summary>
 internal static class MirrorCommands
 {
     public static Command Create() => new("mirror")
@@ -132,7 +132,7 @@ internal static class MirrorCommands
         var topics = CreateTopicsArgument();
         var all = CreateAllOption("all topics that follow");
         var dryRun = Options.DryRun();
-        var now = new Option<bool>("--now")
+        var forceNow = new Option<bool>("--now")
         {
             Description = "the source is gone: cut over with the records that are here",
         };
@@ -145,10 +145,10 @@ internal static class MirrorCommands
             var (names, described) = await SelectTopicsAsync(
                 session, mirror, topics, all, topic => topic.State <= MirrorState.Switched)
                 .ConfigureAwait(false);
-            await admin.BeginMirrorSwitchAsync(mirror, names, session.Get(now), timeout, validateOnly: true)
+            await admin.BeginMirrorSwitchAsync(mirror, names, session.Get(forceNow), timeout, validateOnly: true)
                 .ConfigureAwait(false);
             var forcedTopics = described.Topics.Where(
-                topic => session.Get(now) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
+                topic => session.Get(forceNow) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
                 .ToList();
             if (forcedTopics.Count > 0)
             {
@@ -164,7 +164,7 @@ internal static class MirrorCommands
             if (session.Get(dryRun))
             {
                 var hint = "";
-                if (!session.Get(now))
+                if (!session.Get(forceNow))
                 {
                     hint = " Writers at the source are not looked for.";
                 }
@@ -181,7 +181,7 @@ internal static class MirrorCommands
             try
             {
                 foreach (var topic in await admin.SwitchMirrorAsync(
-                    mirror, names, session.Get(now), timeout, session.Stopped).ConfigureAwait(false))
+                    mirror, names, session.Get(forceNow), timeout, session.Stopped).ConfigureAwait(false))
                 {
                     session.Output.WriteResult(
                         $"The topic '{topic.Name}' takes writes here. {topic.Note}".TrimEnd(),
@@ -208,7 +208,7 @@ internal static class MirrorCommands
             The topics are cut over together or not at all: when all records are here, no transaction is open, and the offsets of the
             mirror's --groups are copied. The cluster finishes the cutover even if this command is ended.
             With --now, open transactions are aborted, and records that have not arrived are lost. 'milena mirror drill' shows which.
-            """) { name, topics, all, now, wait, dryRun };
+            """) { name, topics, all, forceNow, wait, dryRun };
     }
 
     private static ClusterCommand CreateFailbackCommand()
@@ -396,11 +396,12 @@ internal static class MirrorCommands
         return $"{stopVerb} the mirror '{mirror}', and {deleteVerb} {FormatTopics(deletedTopics, all: isDryRun)}.";
     }
 
-    /// <returns>The names that the user means, and the mirror.</returns>
+    /// <returns>The named topics, or all eligible topics with --all, and the mirror's description.</returns>
     private static async Task<(IReadOnlyList<string> Names, MirrorDescription Mirror)> SelectTopicsAsync(
         Session session, string mirror, Argument<string[]> topics, Option<bool> all, Func<MirrorTopic, bool> isEligible)
     {
         var namedTopics = ReadTopicNames(session, topics);
+        // Exactly one of --all and a list of topics must be given.
         if (session.Get(all) == (namedTopics.Length > 0))
         {
             throw new CommandException("Name topics, or give --all.");
@@ -431,7 +432,7 @@ internal static class MirrorCommands
         return (eligibleTopics, described);
     }
 
-    /// <summary>No topic has a comma in its name, and --topics has taught users to put commas in between.</summary>
+    /// <summary>Also accepts comma-separated names, as --topics does. Topic names cannot contain commas.</summary>
     private static string[] ReadTopicNames(Session session, Argument<string[]> topics) =>
         [.. session.Get(topics).SelectMany(names => names.Split(',', StringSplitOptions.TrimEntries)).Distinct()];
 
@@ -470,7 +471,7 @@ internal static class MirrorCommands
     private static TimeSpan ParseTimeout(string text)
     {
         var now = DateTimeOffset.UtcNow;
-        // TimeText reads a duration as the time that long ago.
+        // TimeText parses a duration such as "30s" as the point in time that long before now.
         if (!TimeText.TryParse(text, now, out var ago) || ago > now)
         {
             throw new CommandException($"'{text}' is no length of time, such as 30s, 15m or 2h.");

@@ -54,7 +54,7 @@ internal sealed partial class MirrorOptions
         var settings = session.Get(_file) is { } file
             ? UserFiles.ReadSettings(file, session.Terminal.Errors.WriteLine)
             : [];
-        // The nodes read these files, and have other working directories.
+        // Make file paths absolute, because the nodes that read them have different working directories.
         foreach (var (name, path) in settings.Where(
             setting => setting.Key.EndsWith(".location", StringComparison.Ordinal)).ToList())
         {
@@ -87,7 +87,8 @@ internal sealed partial class MirrorOptions
             .Where(pattern => ShellWildcard().IsMatch(pattern))
             .Select(DescribeWildcardMistake);
 
-        // The source's file may be shared with other clients, so their settings are no mistake in it.
+        // The --source-config file may be shared with other Kafka clients, so client settings that a mirror ignores
+        // cause a warning only if they are given with --set.
         var keysToCheck = settings.Keys
             .Where(name => !Known.WithoutEffect!.Has(name))
             .Union(Options.ParseAssignments(session.Get(_set)!).Keys);
@@ -97,6 +98,7 @@ internal sealed partial class MirrorOptions
     private static string DescribeWildcardMistake(string pattern) =>
         $"In '{pattern}' the * only repeats the character before it. For any characters, write '{ShellWildcard().Replace(pattern, ".*")}'.";
 
+    /// <summary>Matches a * after a literal character, as in "orders*", which was probably meant as a shell wildcard.</summary>
     [GeneratedRegex(@"(?<=(?<!\\)[\w-]|\\\.)\*")]
     private static partial Regex ShellWildcard();
 

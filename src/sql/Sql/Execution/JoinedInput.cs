@@ -18,7 +18,7 @@ internal sealed class JoinedInput : Input
     private readonly JoinPartitioning _partitioning;
     private readonly string _name;
 
-    /// <summary>Columns with the values of the record's key; empty where only the key itself has them.</summary>
+    /// <summary>The columns whose value equals the record's key; empty if no column holds the key.</summary>
     private readonly List<ColumnReference> _keyColumns;
 
     /// <summary>A synthetic key column, used if no source column has the key's values.</summary>
@@ -28,7 +28,7 @@ internal sealed class JoinedInput : Input
     /// The name prefix of topics and stores. Empty for the last join, whose result the query sees. Only that join can
     /// have a synthetic key column.
     /// </param>
-    /// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
+    /// <param name="movesStreams">Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.</param>
     /// <exception cref="SqlException">The join is not supported.</exception>
     public JoinedInput(
         Input left, SourceInput right, JoinClause clause, string prefix, FunctionCatalog functions, bool movesStreams)
@@ -139,7 +139,7 @@ internal sealed class JoinedInput : Input
         }
 
         var right = _rightSide.BuildStream(
-            builder, _partitioning, $"{_name}-right", _clause.Kind is "RIGHT" or "OUTER");
+            builder, _partitioning, $"{_name}-right", isOuter: _clause.Kind is "RIGHT" or "OUTER");
         var windows = CreateJoinWindows();
         var stores = new StreamJoined<SqlKey, object?[], object?[]>
         {

@@ -36,7 +36,7 @@ internal sealed class NewKey
         }
     }
 
-    /// <summary>The columns that a star stands for: first those of the key.</summary>
+    /// <summary>The columns that <c>SELECT *</c> expands to, with the key columns first.</summary>
     public IReadOnlyList<ScopeColumn> Selectable
     {
         get
@@ -55,7 +55,10 @@ internal sealed class NewKey
     /// <summary>The expressions that the query must select.</summary>
     public IReadOnlyList<IReadOnlyList<Expression>> Wanted => _parts.ConvertAll(part => new[] { part.Value });
 
-    /// <summary>Replaces the column names that a star generated with the key expressions that they stand for.</summary>
+    /// <summary>
+    /// <c>SELECT *</c> refers to computed key parts by generated column names. Replaces those names with the key
+    /// expressions.
+    /// </summary>
     public List<ResultItem> Resolve(List<ResultItem> items) => items.ConvertAll(ResolveItem);
 
     /// <summary>

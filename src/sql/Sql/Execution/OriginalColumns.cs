@@ -27,24 +27,24 @@ internal sealed class OriginalColumns(IReadOnlyList<ScopeColumn> original, IRead
 
     public void Write(object?[] value, IBufferWriter<byte> destination)
     {
-        var written = new object?[_currentIndexes.Length];
-        for (var i = 0; i < written.Length; i++)
+        var originalRow = new object?[_currentIndexes.Length];
+        for (var i = 0; i < originalRow.Length; i++)
         {
-            written[i] = _currentIndexes[i] < 0 ? null : value[_currentIndexes[i]];
+            originalRow[i] = _currentIndexes[i] < 0 ? null : value[_currentIndexes[i]];
         }
 
-        _originalSerde.Write(written, destination);
+        _originalSerde.Write(originalRow, destination);
     }
 
     public object?[] Read(ReadOnlySpan<byte> bytes)
     {
-        var written = _originalSerde.Read(bytes);
+        var originalRow = _originalSerde.Read(bytes);
         var row = new object?[current.Count];
-        for (var i = 0; i < written.Length; i++)
+        for (var i = 0; i < originalRow.Length; i++)
         {
             if (_currentIndexes[i] >= 0)
             {
-                row[_currentIndexes[i]] = written[i];
+                row[_currentIndexes[i]] = originalRow[i];
             }
         }
 

@@ -16,10 +16,10 @@ internal sealed record Plan(string Id, Topology Topology, Source Sink, IReadOnly
     /// <summary>Whether a mirror has copied the query, and it has never run in this cluster.</summary>
     public bool IsUnstartedCopy { get; init; }
 
-    /// <summary>Means nothing if there is a <see cref="View"/>.</summary>
+    /// <summary>The parsed query. Ignored if <see cref="View"/> is set.</summary>
     public required Query Query { get; init; }
 
-    /// <summary>Null unless the view planner has made the topology.</summary>
+    /// <summary>The saved view definition if the view planner built the topology; otherwise null.</summary>
     public SavedView? View { get; init; }
 
     /// <summary>The view planner's steps and warnings, for EXPLAIN.</summary>

@@ -11,10 +11,10 @@ using Milena.Streams;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// What is saved of a query for the view planner, so that every node and every later version builds the same topology.
+/// The persisted input of the view planner, from which every node and every later version builds the same topology.
 /// </summary>
 /// <param name="Partitions">The partition count of each topic that the query read when it was created.</param>
-/// <param name="Sources">The names of the streams and tables that it reads.</param>
+/// <param name="Sources">The names of the streams and tables that the query reads.</param>
 internal sealed record SavedView(
     ViewQuery Query,
     TimeSpan? Grace,
@@ -23,7 +23,8 @@ internal sealed record SavedView(
     IReadOnlyList<string> Sources)
 {
     /// <summary>
-    /// Rises when the planner gives a query other stores, internal topics or formats. Earlier plans must keep theirs.
+    /// Increment this when the planner changes a query's stores, internal topics or formats. Views saved with an
+    /// earlier version must keep their original layout.
     /// </summary>
     public const int CurrentVersion = 1;
 
@@ -37,7 +38,7 @@ internal sealed record SavedView(
 }
 
 /// <summary>
-/// A <see cref="ViewPlan"/> with its columns as the catalog has them, before it has a name and a topic.
+/// A <see cref="ViewPlan"/> that has no name or topic yet. Maps the plan's columns to catalog columns.
 /// </summary>
 internal sealed class PlannedView
 {
@@ -55,7 +56,7 @@ internal sealed class PlannedView
     /// <summary>Null for a query in ksqlDB's dialect.</summary>
     public IPostgresViews? Dialect { get; }
 
-    /// <summary>The streams and tables that it reads, with the types of the query's dialect.</summary>
+    /// <summary>The streams and tables that the view reads, with the column types of the query's dialect.</summary>
     public IReadOnlyList<Source> Sources => [.. Plan.Sources.DistinctBy(source => source.Name)];
 
     /// <summary>The lines of EXPLAIN.</summary>
@@ -63,7 +64,7 @@ internal sealed class PlannedView
         [.. Plan.Explain(), .. Plan.Warnings.Select(warning => $"Warning: {warning}")];
 
     /// <param name="check">Called for each source before its columns are used, and throws to deny access.</param>
-    /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
+    /// <exception cref="SqlException">The query is invalid, or cannot be maintained incrementally.</exception>
     public static PlannedView Of(
         ViewQuery query, Catalog catalog, FunctionCatalog functions, ViewOptions options, Action<Source>? check = null)
     {
@@ -76,7 +77,8 @@ internal sealed class PlannedView
 
         var expression = postgres?.Parse(query.Text) ?? ParseKsqlQuery(query.Text, catalog);
         var dialect = postgres?.CreateDialect(query, catalog) ?? KsqlDialect.Instance;
-        // A plan may keep its callback, and must not keep earlier queries alive through it.
+        // The plan may retain the callback below. The callback captures a catalog with only the sources, because the
+        // full catalog would keep earlier queries from being garbage collected.
         var sources = new Catalog { Sources = catalog.Sources, MaySuggest = _ => false };
         return new PlannedView(
             expression, ViewPlan.Of(expression, functions.With(dialect), FindAndCheckSource, options), postgres);
@@ -89,9 +91,9 @@ internal sealed class PlannedView
         }
     }
 
-    /// <summary>The source that holds the results as JSON.</summary>
-    /// <param name="names">Other names for the first columns.</param>
-    /// <exception cref="SqlException">There are too many names, or two columns have the same.</exception>
+    /// <summary>Creates the catalog source that holds the view's results as JSON.</summary>
+    /// <param name="names">Names that override those of the leading result columns.</param>
+    /// <exception cref="SqlException">There are more names than columns, or a column name is duplicated.</exception>
     public Source ToSource(string name, string topic, IReadOnlyList<string> names)
     {
         var resultColumns = Plan.Keys.Concat(Plan.Values)
@@ -112,10 +114,10 @@ internal sealed class PlannedView
                 SqlError.DuplicateColumn, $"Two columns of the result have the name {duplicate}. Rename one with AS.");
         }
 
-        List<Column> exact = [.. resultColumns.Zip(columns, (column, stored) => column with { Name = stored.Name })];
+        List<Column> exactColumns = [.. resultColumns.Zip(columns, (column, stored) => column with { Name = stored.Name })];
         var keyCount = Plan.Keys.Count;
-        var isExact = Dialect is not null && !exact.TrueForAll(column => Dialect.IsPlain(column.Type));
-        var hasRoundedKey = isExact && columns[..keyCount].Exists(IsRounded);
+        var needsExactTypes = Dialect is not null && !exactColumns.TrueForAll(column => Dialect.IsPlain(column.Type));
+        var hasRoundedKey = needsExactTypes && columns[..keyCount].Exists(IsRounded);
         var keyFormat = keyCount switch
         {
             0 => "NONE",
@@ -125,7 +127,7 @@ internal sealed class PlannedView
         return new Source(name, Plan.IsTable, topic, columns[..keyCount], columns[keyCount..])
         {
             KeyFormat = keyFormat,
-            Exact = isExact ? new ExactColumns(exact[..keyCount], exact[keyCount..], Dialect!) : null,
+            Exact = needsExactTypes ? new ExactColumns(exactColumns[..keyCount], exactColumns[keyCount..], Dialect!) : null,
             IsMaintained = true,
         };
 
@@ -136,10 +138,10 @@ internal sealed class PlannedView
     /// <exception cref="SqlException">The sink was saved with other columns than the query has now.</exception>
     public Topology Write(Source sink)
     {
-        var exact = sink.WithExactTypes();
+        var exactSink = sink.WithExactTypes();
         if (sink.IsTable != Plan.IsTable
-            || !HaveSameTypes(exact.Keys, Plan.Keys)
-            || !HaveSameTypes(exact.Values, Plan.Values))
+            || !HaveSameTypes(exactSink.Keys, Plan.Keys)
+            || !HaveSameTypes(exactSink.Values, Plan.Values))
         {
             throw new SqlException(
                 $"The query no longer gives the columns that {sink.Name} was created with. Drop it and create it again.");
@@ -149,12 +151,12 @@ internal sealed class PlannedView
         var results = Plan.Build(builder);
         if (sink.IsTable)
         {
-            ISerde<SqlKey> keySerde = sink.Keys.Count == 0 ? new RowIds() : new KeyFormat(exact.CreateKeyFormat());
-            results.To(sink.Topic, keySerde, exact.CreateValueFormat());
+            ISerde<SqlKey> keySerde = sink.Keys.Count == 0 ? new RowIds() : new KeyFormat(exactSink.CreateKeyFormat());
+            results.To(sink.Topic, keySerde, exactSink.CreateValueFormat());
         }
         else
         {
-            results.SelectKey<SqlKey?>((_, _) => null).To(sink.Topic, PlannedQuery.NoKey, exact.CreateValueFormat());
+            results.SelectKey<SqlKey?>((_, _) => null).To(sink.Topic, PlannedQuery.NoKey, exactSink.CreateValueFormat());
         }
 
         return builder.Build();

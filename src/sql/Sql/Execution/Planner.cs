@@ -10,7 +10,7 @@ namespace Milena.Sql.Execution;
 /// <param name="partitionsOf">
 /// Returns a topic's partition count, or null for an unknown topic. If the delegate is null, counts are not checked.
 /// </param>
-/// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
+/// <param name="movesStreams">Whether a stream-table join repartitions the stream, not the table. See <see cref="JoinPartitioning.Of"/>.</param>
 internal sealed class Planner(
     Func<string, Source> sourceOf,
     FunctionCatalog functions,
@@ -30,7 +30,7 @@ internal sealed class Planner(
         var rules = new QueryRules(query, input, functions);
         if (isForReader && query.GroupBy.Count == 0 && rules.Aggregate is not null)
         {
-            // All rows are one group.
+            // An aggregate without GROUP BY: group by a constant, so that all rows form one group.
             query = query with { GroupBy = [new Literal(1)] };
             rules = new QueryRules(query, input, functions);
         }
@@ -41,10 +41,10 @@ internal sealed class Planner(
         var items = Projection.Of(query.Items, input.Scope, starColumns, functions);
         items = ApplyTargetTypes(newKey?.Resolve(items) ?? items, into);
         var names = items.ConvertAll(item => item.Name);
-        var keys = new List<int?>();
+        var repeatedKeyIndexes = new List<int?>();
         if (isForReader)
         {
-            (items, keys) = PrependKeyColumns(items, input, GetKeyExpressions(query, input, newKey));
+            (items, repeatedKeyIndexes) = PrependKeyColumns(items, input, GetKeyExpressions(query, input, newKey));
         }
         else
         {
@@ -72,7 +72,7 @@ internal sealed class Planner(
                 "The query selects only its key. Select a column for the value too, or copy the key with AS_VALUE.");
         }
 
-        return planned with { Names = names, KeyOfValue = keys };
+        return planned with { Names = names, KeyOfValue = repeatedKeyIndexes };
     }
 
     /// <summary>
@@ -92,9 +92,9 @@ internal sealed class Planner(
     }
 
     /// <summary>
-    /// Evaluates a condition. A row that does not satisfy it because a part of it has failed is reported as dropped.
+    /// Evaluates a condition. If a row is rejected because a subexpression failed, the row is reported as dropped.
     /// </summary>
-    /// <param name="report">Null for the listener of <see cref="RowProblems"/>.</param>
+    /// <param name="report">Receives the failure. Defaults to the listener of <see cref="RowProblems"/>.</param>
     internal static bool IsSatisfied(Compiled? condition, object?[]? row, Action<RowProblem?>? report = null)
     {
         if (condition is null)
@@ -297,7 +297,7 @@ internal sealed class Planner(
 
     private Input CreateInput(Query query)
     {
-        var requiresTimes = "true".Equals(
+        var throwsOnInvalidTimestamp = "true".Equals(
             functions.Settings.GetValueOrDefault("ksql.timestamp.throw.on.invalid"),
             StringComparison.OrdinalIgnoreCase);
         // Pseudocolumns such as ROWTIME are also needed with PARTITION BY, because a star on a repartitioned join
@@ -338,9 +338,10 @@ internal sealed class Planner(
         return input;
 
         SourceInput CreateSourceInput(SourceReference reference, string? name) =>
-            new(sourceOf(reference.Name), reference.Known, name, requiresTimes, needsPseudocolumns);
+            new(sourceOf(reference.Name), reference.Known, name, throwsOnInvalidTimestamp, needsPseudocolumns);
 
-        // Stores and internal topics have ksqlDB's names. There, a join's result is the left side of the next join.
+        // Stores and internal topics are named as in ksqlDB: a join's result is the left side of the next join, so
+        // each later join adds one "L_" to the prefix.
         string GetJoinPrefix(int join) => string.Concat(Enumerable.Repeat("L_", query.Joins.Count - 1 - join));
     }
 }

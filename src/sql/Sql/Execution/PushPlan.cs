@@ -6,7 +6,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>A push query as one of the two planners has planned it.</summary>
+/// <summary>The plan of a push query, built either by <see cref="Planner"/> or by the view planner.</summary>
 internal sealed class PushPlan
 {
     /// <summary>
@@ -66,7 +66,7 @@ internal sealed class PushPlan
             return new PushPlan(new Planner(catalog.Find, functions).Plan(select.Query, isForReader: true));
         }
 
-        // One task reads all partitions.
+        // One task reads all partitions of a push query, so it needs neither repartitioning nor partition counts.
         var saved = new SavedView(
             ViewRouter.Convert(select).View!, Grace: null, MovesKeys: false, new Dictionary<string, int>(), []);
         return new PushPlan(
@@ -74,7 +74,7 @@ internal sealed class PushPlan
     }
 
     /// <summary>
-    /// The view that the query selects whole and unchanged; null for any other query, and for a view that is a stream.
+    /// Returns the view if the query is a plain <c>SELECT * FROM view</c> and the view is a table; otherwise null.
     /// </summary>
     public Source? FindWholeView(Select select)
     {

@@ -7,7 +7,10 @@ namespace Milena.Sql.Execution;
 /// Prepares the statements that start a persistent query: infers the columns and the sink, and creates the sink's
 /// topic.
 /// </summary>
-/// <param name="movesStreams">As in <see cref="JoinPartitioning.Of"/>.</param>
+/// <param name="movesStreams">
+/// Whether a stream-table join repartitions the stream, not the table (see <see cref="JoinPartitioning.Of"/>). False for replayed statements, which
+/// also skip the checks that apply only to new statements.
+/// </param>
 internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStreamHost host, bool movesStreams = true)
 {
     /// <summary>The prefixes of generated query ids.</summary>
@@ -26,9 +29,9 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     public AddQuery Prepare(CreateAs create)
     {
         if (movesStreams
-            && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is { } limit)
+            && ViewRouting.FindPlannerLimitation(create.Query, catalog, settings.Functions, isPush: false) is { } limitation)
         {
-            return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.ToViewStatement(create), limit);
+            return new ViewCreation(catalog, settings, host).Prepare(ViewRouter.ToViewStatement(create), limitation);
         }
 
         var query = new Planner(catalog.Find, settings.Functions, host.PartitionsOf, movesStreams).Plan(create.Query);

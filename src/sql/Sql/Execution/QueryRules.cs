@@ -33,7 +33,7 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
             .Concat(query.Joins.Select(join => join.On));
 
     /// <summary>The names of all columns that a query reads.</summary>
-    /// <param name="items">Its results, which include the columns that a star stands for.</param>
+    /// <param name="items">The query's result columns, with <c>*</c> already expanded.</param>
     public static HashSet<string> GetReferencedColumns(Query query, List<ResultItem> items)
     {
         var expressions = GetExpressions(query).Concat(items.Select(item => item.Value));

@@ -4,8 +4,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// The rules for <c>CREATE OR REPLACE</c>. The topic and the query's state are kept, so they must mean the same to the
-/// replacement.
+/// The rules for <c>CREATE OR REPLACE</c>. The replacement reuses the existing topic and query state, so it must be
+/// compatible with both.
 /// </summary>
 internal static class Replacement
 {
@@ -24,19 +24,20 @@ internal static class Replacement
 
     /// <exception cref="SqlException">The query or its sink cannot replace the existing one.</exception>
     /// <param name="isOld">
-    /// Whether the statement is replayed. It was then accepted under an earlier rule for stored rows.
+    /// Whether the statement is replayed. A replayed statement was accepted under an earlier rule, so the check of
+    /// stored rows is skipped.
     /// </param>
     public static AddQuery Check(Catalog catalog, AddQuery change, bool isOld = true)
     {
         Check(catalog, change.Sink);
-        var before = catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name);
-        if (before is null)
+        var existingPlan = catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name);
+        if (existingPlan is null)
         {
             return change;
         }
 
-        var currentSources = before.Sources.Select(source => catalog.Find(source.Name));
-        var previousQuery = SelectAliases.ResolveInKeys(before.Query, before.Sources);
+        var currentSources = existingPlan.Sources.Select(source => catalog.Find(source.Name));
+        var previousQuery = SelectAliases.ResolveInKeys(existingPlan.Query, existingPlan.Sources);
         var newQuery = SelectAliases.ResolveInKeys(change.Query, currentSources);
         CheckStateIsCompatible(previousQuery, newQuery, change.Settings.Functions);
         if (isOld)
@@ -44,20 +45,20 @@ internal static class Replacement
             return change;
         }
 
-        var originalSources = before.FirstSource is { } stream ? [stream] : before.Sources;
-        var changed = originalSources.FirstOrDefault(source => !HasSameRows(source, catalog.Find(source.Name)));
-        if (changed is null)
+        var originalSources = existingPlan.FirstSource is { } stream ? [stream] : existingPlan.Sources;
+        var changedSource = originalSources.FirstOrDefault(source => !HasSameRows(source, catalog.Find(source.Name)));
+        if (changedSource is null)
         {
             return change;
         }
 
         // Joins and tables store whole rows of their sources, and the stored rows would never get the values of new
         // columns.
-        var keepsRows = before.Sources.Count > 1 || before.Sources.Any(source => source.IsTable);
-        if (keepsRows)
+        var storesSourceRows = existingPlan.Sources.Count > 1 || existingPlan.Sources.Any(source => source.IsTable);
+        if (storesSourceRows)
         {
             throw new SqlException(
-                $"The upgrade is refused: {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. "
+                $"The upgrade is refused: {changedSource.Name} has got other columns since it began, and it keeps rows with the earlier ones. "
                     + $"Drop {change.Sink.Name} first to start from the beginning.");
         }
 
@@ -90,10 +91,10 @@ internal static class Replacement
             "schema",
             before.Schema,
             $"{after.Schema}. (The key cannot change.)");
-        var changed = before.Values.Where((column, index) => after.Values.ElementAtOrDefault(index) != column).ToList();
-        var names = string.Join(", ", changed.Select(column => $"`{column.Name}` {column.Type}"));
+        var changedColumns = before.Values.Where((column, index) => after.Values.ElementAtOrDefault(index) != column).ToList();
+        var names = string.Join(", ", changedColumns.Select(column => $"`{column.Name}` {column.Type}"));
         var hint = $"Columns can only be added at the end, and these do not stay as they are: [{names}]";
-        RequireUnchanged(changed.Count == 0, "schema", before.Schema, $"{after.Schema}. ({hint})");
+        RequireUnchanged(changedColumns.Count == 0, "schema", before.Schema, $"{after.Schema}. ({hint})");
 
         static string DescribeKind(Source source) => source.IsTable ? "TABLE" : "STREAM";
 
@@ -152,6 +153,7 @@ internal static class Replacement
 
     private static string FormatJoins(Query query)
     {
+        // The ON condition is compared by its SQL text, so a placeholder replaces it in the record's ToString().
         var joins = query.Joins.Select(join => $"{join with { On = new Star() }} {ExpressionText.Of(join.On)}");
         return string.Join(", ", joins);
     }

@@ -8,15 +8,15 @@ namespace Milena.Sql.Execution;
 /// </summary>
 internal static class ResultKeys
 {
-    /// <param name="wanted">The query must select one expression from each list.</param>
-    /// <param name="what">What error messages call these expressions.</param>
+    /// <param name="keyCandidates">The query must select one expression from each list.</param>
+    /// <param name="keyRole">What error messages call these expressions.</param>
     /// <exception cref="SqlException">A part of the key is not selected, or is selected twice.</exception>
     public static (List<ResultItem> Keys, List<ResultItem> Values) SplitKeysAndValues(
-        List<ResultItem> items, IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
+        List<ResultItem> items, IReadOnlyList<IReadOnlyList<Expression>> keyCandidates, Input input, string keyRole)
     {
         var keys = new List<ResultItem>();
         var itemTexts = items.ConvertAll(item => ExpressionText.Of(input.QualifyColumns(item.Value)));
-        foreach (var candidates in wanted)
+        foreach (var candidates in keyCandidates)
         {
             keys.Add(FindKeyItem(candidates));
         }
@@ -43,24 +43,24 @@ internal static class ResultKeys
                 }
             }
 
-            throw CreateMissingKeyError(wanted, input, what);
+            throw CreateMissingKeyError(keyCandidates, input, keyRole);
         }
     }
 
-    public static SqlException CreateDuplicateKeyError(string which) => new(
-        $"The query selects the key {which}, but a result has each key column once. For a copy in the value, wrap the others in AS_VALUE.");
+    public static SqlException CreateDuplicateKeyError(string keyDescription) => new(
+        $"The query selects the key {keyDescription}, but a result has each key column once. For a copy in the value, wrap the others in AS_VALUE.");
 
-    /// <param name="wanted">The query must select one expression from each list.</param>
-    /// <param name="what">What error messages call these expressions.</param>
+    /// <param name="keyCandidates">The query must select one expression from each list.</param>
+    /// <param name="keyRole">What error messages call these expressions.</param>
     public static SqlException CreateMissingKeyError(
-        IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
+        IReadOnlyList<IReadOnlyList<Expression>> keyCandidates, Input input, string keyRole)
     {
-        if (wanted is [{ Count: > 1 } alternatives])
+        if (keyCandidates is [{ Count: > 1 } alternatives])
         {
-            return CreateMissingKeyError([.. alternatives.Select(FormatExpression)], what, "or");
+            return CreateMissingKeyError([.. alternatives.Select(FormatExpression)], keyRole, "or");
         }
 
-        return CreateMissingKeyError([.. wanted.Select(candidates => FormatExpression(candidates[0]))], what, "and");
+        return CreateMissingKeyError([.. keyCandidates.Select(candidates => FormatExpression(candidates[0]))], keyRole, "and");
 
         string FormatExpression(Expression expression)
         {
@@ -74,7 +74,7 @@ internal static class ResultKeys
         }
     }
 
-    private static SqlException CreateMissingKeyError(IReadOnlyList<string> names, string what, string conjunction)
+    private static SqlException CreateMissingKeyError(IReadOnlyList<string> names, string keyRole, string conjunction)
     {
         var plural = "";
         var list = names[0];
@@ -88,7 +88,7 @@ internal static class ResultKeys
         var keyPlural = needsAll ? plural : "";
         var example = needsAll ? string.Join(", ", names) : names[0];
         return new SqlException(
-            $"The result needs its key{keyPlural}, so SELECT has to name the {what}{plural} {list}, as in SELECT "
+            $"The result needs its key{keyPlural}, so SELECT has to name the {keyRole}{plural} {list}, as in SELECT "
                 + $"{example}, …");
     }
 

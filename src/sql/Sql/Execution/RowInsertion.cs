@@ -14,7 +14,7 @@ internal static class RowInsertion
 {
     private const string RowTimeName = "ROWTIME";
 
-    /// <summary>The latest time that .NET can represent.</summary>
+    /// <summary>The end of the year 9999 in Unix milliseconds: the latest time that .NET can represent.</summary>
     private const long MaxTimestampMs = 253402300799999;
 
     /// <exception cref="SqlException">The values do not fit the columns.</exception>

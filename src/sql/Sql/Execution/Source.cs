@@ -20,19 +20,19 @@ internal sealed record Source(
     /// <summary>Whether a single value column is wrapped in an object.</summary>
     public bool WrapsSingleValue { get; init; } = true;
 
-    /// <summary>The windows of its keys; null where they have none.</summary>
+    /// <summary>The window definition of the source's keys; null if the keys are not windowed.</summary>
     public WindowClause? Window { get; init; }
 
-    /// <summary>Columns that come from the headers of records, with the header's name or null for all.</summary>
+    /// <summary>Columns that are read from record headers. A null header name selects all headers.</summary>
     public IReadOnlyList<(Column Column, string? Header)> Headers { get; init; } = [];
 
-    /// <summary>The column that has the time of a record; null for the record's own.</summary>
+    /// <summary>The column that supplies the row time; null to use the Kafka record's timestamp.</summary>
     public string? TimeColumn { get; init; }
 
-    /// <summary>The pattern of that column, in Java's date-time syntax; null for milliseconds.</summary>
+    /// <summary>The pattern of <see cref="TimeColumn"/>, in Java's date-time syntax; null for milliseconds.</summary>
     public string? TimeFormat { get; init; }
 
-    /// <summary>Made by <c>CREATE SOURCE</c>: nothing writes to it, and dropping it leaves the topic alone.</summary>
+    /// <summary>True for <c>CREATE SOURCE</c>: statements cannot write to the source, and DROP keeps its topic.</summary>
     public bool IsReadOnly { get; init; }
 
     /// <summary>The schema registry, for formats that have schemas; null if there is none.</summary>
@@ -43,22 +43,25 @@ internal sealed record Source(
     public SchemaSettings ValueSchema { get; init; } = new();
 
     /// <summary>
-    /// Makes rows of whole records in place of the formats; null for a source that a statement has declared. Each
-    /// reader calls it once, with whether each value column is needed. The columns <c>_partition</c>, <c>_offset</c>
-    /// and <c>_timestamp</c> must be those of the record.
+    /// A factory for a function that decodes a whole record into a row, replacing the key and value formats. Null for a
+    /// source declared by a statement. Each reader calls the factory once, with one flag per value column that says
+    /// whether the column is needed. The decoder must take the columns <c>_partition</c>, <c>_offset</c> and
+    /// <c>_timestamp</c> from the record's metadata.
     /// </summary>
     public Func<IReadOnlyList<bool>, Func<PullQueries.StoredRecord, object?[]>>? Decoder { get; init; }
 
-    /// <summary>Null unless <c>CREATE MATERIALIZED VIEW</c> made it.</summary>
+    /// <summary>The definition from <c>CREATE MATERIALIZED VIEW</c>; null for other sources.</summary>
     public ViewDefinition? View { get; init; }
 
-    /// <summary>Whether a query of the view planner made it. Only that query writes to its topic.</summary>
+    /// <summary>Whether the source is the sink of a view planner query. Only that query may write to the topic.</summary>
     public bool IsMaintained { get; init; }
 
-    /// <summary>Null unless PostgreSQL's dialect reads it with other types or values than those of records.</summary>
+    /// <summary>
+    /// The columns as PostgreSQL's dialect reads them; null if their types and values match those of the record columns.
+    /// </summary>
     public ExactColumns? Exact { get; init; }
 
-    /// <summary>What messages call it.</summary>
+    /// <summary>The kind of source, as named in messages.</summary>
     public string Kind => this switch
     {
         { View: not null } => "materialized view",
@@ -66,7 +69,7 @@ internal sealed record Source(
         _ => "stream",
     };
 
-    /// <summary>The statement that made it.</summary>
+    /// <summary>The statement that created the source.</summary>
     public string Text { get; init; } = "";
 
     /// <summary>The source as PostgreSQL's dialect reads it.</summary>
@@ -80,15 +83,15 @@ internal sealed record Source(
         return this with { Keys = Exact.Keys, Values = Exact.Values, ValueFormat = ExactColumns.Format };
     }
 
-    /// <param name="what">The statement that would change the source, such as INSERT.</param>
-    /// <exception cref="SqlException">Only its own query may change it.</exception>
-    public void CheckNotMaintained(string what)
+    /// <param name="statementName">The statement that would change the source, such as INSERT.</param>
+    /// <exception cref="SqlException">The source is maintained by a query, and nothing else may change it.</exception>
+    public void CheckNotMaintained(string statementName)
     {
         if (IsMaintained)
         {
             throw SqlError.Of(
                 SqlError.WrongObjectType,
-                $"The {Kind} {Name} holds exactly the results of its query, and takes no {what}. Change its sources, or create it again.");
+                $"The {Kind} {Name} holds exactly the results of its query, and takes no {statementName}. Change its sources, or create it again.");
         }
     }
 
@@ -148,7 +151,7 @@ internal sealed record Source(
     /// Registers the schemas that this source writes with, so that other programs find them before the first record.
     /// </summary>
     /// <param name="onlyFirst">Whether to skip a subject that already has a schema.</param>
-    /// <exception cref="SqlException">The registry refuses one.</exception>
+    /// <exception cref="SqlException">The registry rejects a schema.</exception>
     public void RegisterSchemas(bool onlyFirst)
     {
         if (Keys.Count > 0)
@@ -162,7 +165,7 @@ internal sealed record Source(
         }
     }
 
-    /// <summary>Its columns as <c>DESCRIBE</c> and clients know them.</summary>
+    /// <summary>The column list in the text form that <c>DESCRIBE</c> and clients use.</summary>
     public string Schema
     {
         get

@@ -19,7 +19,7 @@ internal static class SourceCreation
     private static readonly string[] SystemColumns =
         ["ROWTIME", "ROWPARTITION", "ROWOFFSET", "WINDOWSTART", "WINDOWEND"];
 
-    /// <summary>Also creates the topic and registers schemas, where the statement asks for them.</summary>
+    /// <summary>Validates the statement and builds its source. Creates the topic and registers schemas if needed.</summary>
     /// <param name="isOld">
     /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable
     /// registry must not prevent creating the source.

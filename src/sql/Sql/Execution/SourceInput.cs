@@ -52,7 +52,8 @@ internal sealed class SourceInput : Input
         SelectableWithoutKey = [.. values, .. pseudocolumns, .. keys, .. bounds];
         Scope = new Scope([.. keys, .. values, .. pseudocolumns, .. bounds]);
         Keys = [.. source.Keys.Select(column => new[] { new ColumnReference(alias, column.Name) })];
-        // Equal keys may have different bytes if they begin with a schema id.
+        // Keys that begin with a schema id may be equal and still differ in their bytes, so the topic's partitioning
+        // cannot be relied on.
         Partitioning = RowFormat.HasSchemas(source.KeyFormat) ? null : source;
     }
 
@@ -118,8 +119,8 @@ internal sealed class SourceInput : Input
     }
 
     /// <summary>Expands a record into a full row. A record without a value is forwarded unchanged.</summary>
-    /// <param name="columns">The number of columns in a row.</param>
-    private sealed class Expansion(Source source, int columns, RowTime? requiredTime, bool needsPseudocolumns)
+    /// <param name="columnCount">The number of columns in a row.</param>
+    private sealed class Expansion(Source source, int columnCount, RowTime? requiredTime, bool needsPseudocolumns)
         : Processor<SqlKey, object?[], SqlKey, object?[]>
     {
         private readonly int _firstValue = source.Keys.Count;
@@ -135,7 +136,7 @@ internal sealed class SourceInput : Input
                 return;
             }
 
-            var row = new object?[columns];
+            var row = new object?[columnCount];
             if (record.HasKey)
             {
                 record.Key.Values.AsSpan().CopyTo(row);
@@ -159,6 +160,7 @@ internal sealed class SourceInput : Input
 
             if (record.HasKey && record.Key.Window is { } window)
             {
+                // WINDOWSTART and WINDOWEND are the last two columns.
                 row[^2] = window.Start;
                 row[^1] = window.End;
             }

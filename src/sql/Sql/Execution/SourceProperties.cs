@@ -22,10 +22,10 @@ internal sealed class SourceProperties
     private readonly IReadOnlyDictionary<string, object?> _given;
 
     /// <exception cref="SqlException">A property is unknown, or they contradict each other.</exception>
-    public SourceProperties(IReadOnlyDictionary<string, object?> given)
+    public SourceProperties(IReadOnlyDictionary<string, object?> properties)
     {
-        _given = given;
-        if (given.Keys.FirstOrDefault(name => !KnownProperties.Contains(name)) is { } unknown)
+        _given = properties;
+        if (properties.Keys.FirstOrDefault(name => !KnownProperties.Contains(name)) is { } unknown)
         {
             var hint = Spelling.Suggest(unknown, KnownProperties);
             throw new SqlException(
@@ -41,6 +41,7 @@ internal sealed class SourceProperties
         }
     }
 
+    /// <summary>The properties as written in the statement.</summary>
     public IReadOnlyDictionary<string, object?> Given => _given;
 
     public string? Topic => GetText("KAFKA_TOPIC");
@@ -56,8 +57,10 @@ internal sealed class SourceProperties
         new(GetSchemaId("KEY"), GetText("KEY_SCHEMA_FULL_NAME"), GetNullableRepresentation("KEY"));
 
     public SchemaSettings ValueSchema =>
-        new(GetSchemaId("VALUE"), GetText("VALUE_SCHEMA_FULL_NAME")
-            ?? GetText("VALUE_AVRO_SCHEMA_FULL_NAME"), GetNullableRepresentation("VALUE"));
+        new(
+            GetSchemaId("VALUE"),
+            GetText("VALUE_SCHEMA_FULL_NAME") ?? GetText("VALUE_AVRO_SCHEMA_FULL_NAME"),
+            GetNullableRepresentation("VALUE"));
 
     /// <summary>Null if the property is not given.</summary>
     public bool? WrapsSingleValue => GetText("WRAP_SINGLE_VALUE")?.Equals("true", StringComparison.OrdinalIgnoreCase);
@@ -204,28 +207,28 @@ internal sealed class SourceProperties
         return count;
     }
 
-    private int? GetSchemaId(string part)
+    private int? GetSchemaId(string keyOrValue)
     {
-        if (GetText($"{part}_SCHEMA_ID") is not { } text)
+        if (GetText($"{keyOrValue}_SCHEMA_ID") is not { } text)
         {
             return null;
         }
 
         if (!int.TryParse(text, CultureInfo.InvariantCulture, out var id))
         {
-            throw new SqlException($"{part}_SCHEMA_ID takes a whole number, and not '{text}'.");
+            throw new SqlException($"{keyOrValue}_SCHEMA_ID takes a whole number, and not '{text}'.");
         }
 
         return id;
     }
 
-    private string? GetNullableRepresentation(string part)
+    private string? GetNullableRepresentation(string keyOrValue)
     {
-        var representation = GetText($"{part}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant();
+        var representation = GetText($"{keyOrValue}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant();
         if (representation is not (null or "OPTIONAL" or "WRAPPER"))
         {
             throw new SqlException(
-                $"{part}_PROTOBUF_NULLABLE_REPRESENTATION takes OPTIONAL or WRAPPER, and not '{representation}'.");
+                $"{keyOrValue}_PROTOBUF_NULLABLE_REPRESENTATION takes OPTIONAL or WRAPPER, and not '{representation}'.");
         }
 
         return representation;

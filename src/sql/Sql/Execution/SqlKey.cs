@@ -1,13 +1,13 @@
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// The values of a record's key columns, and its window where it has one. Equal when all of them are.
+/// The values of a record's key columns, with an optional window. Two keys are equal if their values and windows are.
 /// </summary>
 internal sealed class SqlKey(object?[] values, KeyWindow? window = null) : IEquatable<SqlKey>
 {
     public object?[] Values => values;
 
-    /// <summary>Null where the key has none.</summary>
+    /// <summary>Null if the key is not windowed.</summary>
     public KeyWindow? Window => window;
 
     public bool Equals(SqlKey? other) =>

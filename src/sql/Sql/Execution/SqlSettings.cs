@@ -27,12 +27,13 @@ internal sealed class SqlSettings
     /// <summary>The available functions, including user-defined ones.</summary>
     public FunctionCatalog Known { get; init; } = FunctionCatalog.Standard;
 
+    /// <summary>The available functions, configured with these settings.</summary>
     public FunctionCatalog Functions => Known.With(_values);
 
     public bool WrapsSingleValues =>
         !"false".Equals(this["ksql.persistence.wrap.single.values"], StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Null where statements have to name the format of values.</summary>
+    /// <summary>The default value format; null if each statement must specify one.</summary>
     public string? ValueFormat => this["ksql.persistence.default.format.value"]?.ToUpperInvariant();
 
     public string KeyFormat => this["ksql.persistence.default.format.key"]?.ToUpperInvariant() ?? "KAFKA";
@@ -40,7 +41,7 @@ internal sealed class SqlSettings
     /// <summary>The prefix for the names of topics that statements do not name.</summary>
     public string? TopicPrefix => this["ksql.output.topic.name.prefix"];
 
-    /// <summary>Null where it is not set.</summary>
+    /// <summary>Returns the value of a setting, or null if it is not set.</summary>
     public string? this[string name] => _values.GetValueOrDefault(RemoveStreamsPrefix(name));
 
     /// <param name="value">Null for the default.</param>
@@ -57,11 +58,11 @@ internal sealed class SqlSettings
     }
 
     /// <summary>A copy in which the given settings override these.</summary>
-    public SqlSettings With(IEnumerable<KeyValuePair<string, string>> others) =>
-        new([.. _values, .. others]) { Known = Known };
+    public SqlSettings With(IEnumerable<KeyValuePair<string, string>> overrides) =>
+        new([.. _values, .. overrides]) { Known = Known };
 
     /// <summary>A copy with another function catalog.</summary>
-    public SqlSettings With(FunctionCatalog known) => new(_values) { Known = known };
+    public SqlSettings With(FunctionCatalog functions) => new(_values) { Known = functions };
 
     private static string RemoveStreamsPrefix(string name) =>
         name.StartsWith(StreamsPrefix, StringComparison.OrdinalIgnoreCase) ? name[StreamsPrefix.Length..] : name;

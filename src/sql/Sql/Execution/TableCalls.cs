@@ -52,7 +52,7 @@ internal sealed class TableCalls
     }
 
     /// <summary>The rows that one input row expands to.</summary>
-    /// <param name="report">Gets the problem of a row that gives no rows because a call has failed.</param>
+    /// <param name="report">Receives the failure if the row expands to no rows because a call failed.</param>
     public IEnumerable<object?[]> Expand(object?[] row, Action<RowProblem?> report)
     {
         // A call that fails counts as an empty list.

@@ -14,11 +14,11 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
     private const string TableJoinHint =
         " There, a join with a table is no lookup: it revises its results when the table changes.";
 
-    /// <param name="limit">
+    /// <param name="plannerLimitation">
     /// Why ksqlDB's planner rejected the query; null if its syntax alone requires the view planner.
     /// </param>
     /// <exception cref="SqlException">The statement is invalid.</exception>
-    public AddQuery Prepare(CreateView create, SqlException? limit = null)
+    public AddQuery Prepare(CreateView create, SqlException? plannerLimitation = null)
     {
         var properties = new ViewProperties(create);
         create = create with { Query = properties.Query };
@@ -27,7 +27,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         var planned = PlanView(create, options);
         if (create.IsTable is { } isTable && isTable != planned.Plan.IsTable)
         {
-            throw limit ?? CreateWrongKindError(create, planned.Plan.IsTable);
+            throw plannerLimitation ?? CreateWrongKindError(create, planned.Plan.IsTable);
         }
 
         var sink = properties.ApplyTo(
@@ -38,7 +38,8 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
             View = create.IsMaterializedView ? new ViewDefinition(create.Query.Text) : null,
         };
         ValidateSink(sink, create.IsMaterializedView);
-        // Some mistakes show only when the steps are added, and must not leave a topic behind.
+        // Some errors surface only while the topology is built. Build it before creating the topic, so that a failed
+        // statement leaves no topic behind.
         var topology = planned.Write(sink);
         var sources = planned.Sources.Select(source => catalog.Find(source.Name)).ToList();
         var maxSourcePartitions = sources.Select(source => GetPartitionCount(source.Topic)).Append(1).Max();
@@ -88,7 +89,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         }
     }
 
-    /// <exception cref="SqlException">The stream or table would take rows for the topic of a view.</exception>
+    /// <exception cref="SqlException">The new stream or table would allow inserts into a view's topic.</exception>
     public static CreateSource Check(CreateSource create, Catalog catalog)
     {
         var topic = new SourceProperties(create.Properties).Topic;

@@ -24,13 +24,13 @@ internal sealed partial class ViewProperties
     public ViewProperties(CreateView create)
     {
         _create = create;
-        var known = create.IsMaterializedView ? MaterializedViewProperties : StreamAndTableProperties;
-        if (create.Properties.Keys.FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase))
+        var allowedNames = create.IsMaterializedView ? MaterializedViewProperties : StreamAndTableProperties;
+        if (create.Properties.Keys.FirstOrDefault(name => !allowedNames.Contains(name, StringComparer.OrdinalIgnoreCase))
             is { } unknown)
         {
             throw SqlError.Of(
                 SqlError.InvalidParameterValue,
-                $"With this query, WITH takes {string.Join(", ", known)}, and not {unknown.ToUpperInvariant()}.");
+                $"With this query, WITH takes {string.Join(", ", allowedNames)}, and not {unknown.ToUpperInvariant()}.");
         }
 
         Common = new SourceProperties(
@@ -38,9 +38,10 @@ internal sealed partial class ViewProperties
                 .ToDictionary(StringComparer.OrdinalIgnoreCase));
     }
 
+    /// <summary>The properties that views share with ordinary streams and tables.</summary>
     public SourceProperties Common { get; }
 
-    /// <summary>Null for no limit.</summary>
+    /// <summary>The grace period for late records; null for no limit.</summary>
     /// <exception cref="SqlException">The value is not a duration.</exception>
     public TimeSpan? Grace
     {
@@ -65,7 +66,7 @@ internal sealed partial class ViewProperties
         }
     }
 
-    /// <summary>The statement's query, in the time zone that it names.</summary>
+    /// <summary>The statement's query, with the TIME_ZONE property applied.</summary>
     /// <exception cref="SqlException">The query's dialect has no time zone.</exception>
     public ViewQuery Query
     {
@@ -89,8 +90,8 @@ internal sealed partial class ViewProperties
     public string GetSinkTopic(SqlSettings settings) => Common.Topic ?? settings.TopicPrefix + _create.Name;
 
     /// <summary>
-    /// The Kafka settings of the sink's topic. A view keeps its rows until they are deleted, unless the statement
-    /// limits that.
+    /// The Kafka settings of the sink's topic. A view retains its rows until they are deleted, unless the statement
+    /// sets RETENTION_MS.
     /// </summary>
     public Dictionary<string, string> TopicSettings(Source sink)
     {
@@ -174,6 +175,7 @@ internal sealed partial class ViewProperties
             ? Convert.ToString(value, CultureInfo.InvariantCulture)
             : null;
 
+    /// <summary>Matches one to five pairs of a count and a unit, such as "1 hour 30 minutes".</summary>
     [GeneratedRegex(
         @"^(?:\s*(?<count>[0-9]{1,9})\s*(?<unit>(?:DAY|HOUR|MINUTE|SECOND|MILLISECOND)S?)){1,5}\s*\z",
         RegexOptions.IgnoreCase)]

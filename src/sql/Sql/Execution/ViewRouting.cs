@@ -4,13 +4,15 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// Decides which planner gets a query that has only ksqlDB's clauses. What <see cref="Planner"/> accepts stays with it.
+/// Chooses the planner for a query that uses only ksqlDB's clauses. <see cref="Planner"/> is preferred, and the view
+/// planner is the fallback.
 /// </summary>
 internal static class ViewRouting
 {
     /// <param name="isPush">Whether it is a push query.</param>
     /// <returns>
-    /// Why the query needs the view planner; null if <see cref="Planner"/> runs it, or finds a plain mistake.
+    /// The limitation of <see cref="Planner"/> that requires the view planner. Null if <see cref="Planner"/> can run the
+    /// query, or will report an ordinary user error.
     /// </returns>
     public static SqlException? FindPlannerLimitation(
         Query query, Catalog catalog, FunctionCatalog functions, bool isPush)
@@ -36,7 +38,8 @@ internal static class ViewRouting
 
         var isGlobalAggregate = query is { GroupBy: [], Window: null }
             && query.Items.SelectMany(item => item.Value?.All ?? []).Any(functions.IsAggregate);
-        // An alias does not reroute a join, which would turn from a lookup into a join that revises its results.
+        // An alias in HAVING must not send a join to the view planner. That would change the join's meaning from a
+        // lookup to a join that updates earlier results.
         var hasAlias = query.Joins.Count == 0 && HasAliasInHaving(query);
         if (query.PartitionBy.Count > 0 || query.Emits == "FINAL")
         {
@@ -72,13 +75,14 @@ internal static class ViewRouting
         && having.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name));
 
     /// <summary>
-    /// A view may have such a column as ROWTIME or WINDOWSTART, which a star of <see cref="Planner"/> does not select.
+    /// Whether the source is a view with a column named like a system column, such as ROWTIME or WINDOWSTART.
+    /// <see cref="Planner"/> would omit that column from <c>SELECT *</c>.
     /// </summary>
     private static bool HasSystemColumnNames(Source source) => source.IsMaintained
         && source.Keys.Concat(source.Values)
             .Any(column => QueryRules.IsPseudocolumn(column.Name) || QueryRules.IsWindowBound(column.Name));
 
-    /// <summary>Whether a join is neither one of streams WITHIN a time, nor a lookup by a table's key.</summary>
+    /// <summary>Whether any join is something other than a windowed stream join or a primary key lookup.</summary>
     private static bool HasGeneralJoin(Query query, List<Source> sources)
     {
         var hasSelfJoin = sources.DistinctBy(source => source.Name).Count() < sources.Count;

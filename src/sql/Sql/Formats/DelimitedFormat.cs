@@ -61,7 +61,7 @@ internal sealed class DelimitedFormat : RowFormat
             text => int.Parse((string)text, CultureInfo.InvariantCulture),
         _ when type == SqlType.Timestamp => text => long.Parse((string)text, CultureInfo.InvariantCulture),
         _ when type == SqlType.Boolean => text => "true".Equals((string)text, StringComparison.OrdinalIgnoreCase),
-        // Unlike CAST, this takes NaN and the infinities, which the format writes.
+        // Unlike CAST, this parser accepts NaN and the infinities, because the format also writes them.
         _ when type == SqlType.Double =>
             text => double.Parse((string)text, NumberStyles.Float, CultureInfo.InvariantCulture),
         _ => Casts.Find(SqlType.String, type)!,
@@ -94,7 +94,8 @@ internal sealed class DelimitedFormat : RowFormat
     }
 
     /// <summary>
-    /// A decimal has all places of its type, as in ksqlDB. In a key it keeps the bytes that earlier versions gave it.
+    /// Decimals are padded to the scale of their type, as in ksqlDB. Decimals in keys are not padded, so that key bytes
+    /// match those written by earlier versions.
     /// </summary>
     private string FormatValue(object value, SqlType type)
     {
@@ -122,6 +123,7 @@ internal sealed class DelimitedFormat : RowFormat
             return isFirst;
         }
 
+        // Control characters and spaces need quotes at either end; so do '!', '"' and '#' at the start.
         var hasSafeStart = isFirst ? char.IsAsciiLetterOrDigit(text[0]) : text[0] > '#';
         var hasSafeEnd = text[^1] > ' ';
         if (!hasSafeStart || !hasSafeEnd)

@@ -15,11 +15,11 @@ internal sealed class FieldException : FormatException
 
     public SqlType Type { get; }
 
-    /// <summary>Whether an error in converting a value is about that value.</summary>
+    /// <summary>Whether a conversion error means that the value is invalid.</summary>
     public static bool IsCausedByValue(Exception error) =>
         error is FormatException or ArithmeticException or ArgumentException or InvalidCastException;
 
-    /// <param name="error">May be about a field within this one.</param>
+    /// <param name="error">The cause. If it is the error of a nested field, the two field paths are joined.</param>
     public static FieldException Of(string field, SqlType type, Exception error)
     {
         if (error is FieldException inner)

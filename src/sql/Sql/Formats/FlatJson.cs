@@ -7,17 +7,18 @@ namespace Milena.Sql.Formats;
 
 /// <summary>
 /// Reads and writes the most common JSON rows without a general parser: simple values in the order of the columns,
-/// without escapes. It declines anything else, including every invalid record, so <see cref="JsonFormat"/> alone
-/// decides what such JSON means.
+/// without escapes. This fast path declines all other input, including invalid records, and <see cref="JsonFormat"/>
+/// then falls back to its general reader or writer.
 /// </summary>
 internal sealed class FlatJson
 {
     /// <summary>Any number of this many digits fits into a long.</summary>
     private const int MaxDigits = 18;
 
-    /// <summary>The longest text of a long, and longer than null and false.</summary>
+    /// <summary>The length of <c>long.MinValue</c> as text, which also covers "null", "true" and "false".</summary>
     private const int MaxScalarBytes = 20;
 
+    /// <summary>The printable ASCII characters that need no escaping in JSON.</summary>
     private static readonly string Unescaped = string.Concat(
         Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except("\"\\"));
     private static readonly SearchValues<char> PlainChars = SearchValues.Create(Unescaped);
@@ -61,7 +62,7 @@ internal sealed class FlatJson
         return new FlatJson([.. fields]);
     }
 
-    /// <returns>Null if it declines.</returns>
+    /// <returns>Null if the fast path cannot read this JSON.</returns>
     public object?[]? TryRead(ReadOnlySpan<byte> json)
     {
         var row = new object?[_fields.Length];
@@ -94,9 +95,10 @@ internal sealed class FlatJson
         return json is [(byte)'}'] ? row : null;
     }
 
-    /// <returns>False if it declines. Nothing is written then.</returns>
+    /// <returns>False, without writing anything, if the fast path cannot write this row.</returns>
     public bool TryWrite(object?[] row, IBufferWriter<byte> destination)
     {
+        // One byte for the closing brace, and one before each field for the opening brace or a comma.
         var maxBytes = 1L;
         for (var i = 0; i < _fields.Length; i++)
         {
@@ -232,7 +234,7 @@ internal sealed class FlatJson
         return length;
     }
 
-    /// <returns>The bytes before the closing quote; -1 to decline.</returns>
+    /// <returns>The index of the closing quote; -1 if the fast path cannot read the string.</returns>
     private static int FindClosingQuote(ReadOnlySpan<byte> json)
     {
         var end = json.IndexOfAnyExcept(PlainBytes);

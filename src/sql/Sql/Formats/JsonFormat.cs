@@ -6,14 +6,15 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Columns as the fields of a JSON object, or the one column alone.</summary>
+/// <summary>Serializes a row as a JSON object with one field per column, or a single column as a bare value.</summary>
 /// <remarks>
 /// Simple values are read directly, without building a JSON document, because most records have only simple values.
 /// </remarks>
 internal sealed class JsonFormat : RowFormat
 {
     /// <summary>
-    /// The records of a topic are mostly alike, so after <see cref="FlatJson"/> declines one, this many bypass it.
+    /// The number of records that bypass <see cref="FlatJson"/> after it fails to read one. The records of a topic are
+    /// mostly alike, so the next ones would probably fail too.
     /// </summary>
     private const int SkipsAfterDecline = 16;
 
@@ -32,7 +33,7 @@ internal sealed class JsonFormat : RowFormat
     private readonly bool _isKey;
     private readonly FlatJson? _fastPath;
 
-    /// <summary>Threads share it without a lock, because it changes only the speed.</summary>
+    /// <summary>Shared between threads without a lock: a race affects only performance, not results.</summary>
     private int _remainingFastPathSkips;
 
     /// <param name="isNeeded">As in <see cref="Only"/>; null for all columns.</param>
@@ -139,15 +140,15 @@ internal sealed class JsonFormat : RowFormat
         }
 
         // A field with exactly the column's name takes precedence over a field that differs in case.
-        Span<bool> isExact = _names.Length <= MaxColumnsOnStack
+        Span<bool> hasExactMatch = _names.Length <= MaxColumnsOnStack
             ? stackalloc bool[_names.Length]
             : new bool[_names.Length];
-        var next = 0;
+        var nextColumn = 0;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            var column = FindColumn(ref reader, next, out var isExactMatch);
+            var column = FindColumn(ref reader, nextColumn, out var isExactMatch);
             reader.Read();
-            var isShadowed = column >= 0 && isExact[column] && !isExactMatch;
+            var isShadowed = column >= 0 && hasExactMatch[column] && !isExactMatch;
             if (column < 0 || isShadowed)
             {
                 reader.Skip();
@@ -155,10 +156,10 @@ internal sealed class JsonFormat : RowFormat
             }
 
             var type = Columns[column].Type;
-            var isRead = _names[column].IsNeeded || !SqlJsonCodec.CanSkipValue(ref reader, type);
-            row[column] = isRead ? ReadColumn(ref reader, Columns[column]) : null;
-            isExact[column] = isExactMatch;
-            next = column + 1;
+            var mustRead = _names[column].IsNeeded || !SqlJsonCodec.CanSkipValue(ref reader, type);
+            row[column] = mustRead ? ReadColumn(ref reader, Columns[column]) : null;
+            hasExactMatch[column] = isExactMatch;
+            nextColumn = column + 1;
         }
 
         return row;

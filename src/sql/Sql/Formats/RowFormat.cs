@@ -5,7 +5,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Formats;
 
-/// <param name="Name">As the source's columns have it.</param>
+/// <summary>A column of a stream or table.</summary>
 internal sealed record Column(string Name, SqlType Type);
 
 /// <summary>How the columns of a key or value are written in a topic.</summary>
@@ -23,14 +23,15 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     public abstract object?[] Read(ReadOnlySpan<byte> bytes);
 
     /// <summary>
-    /// This format for a query that needs only some columns. The others may be null, and the same records are refused.
+    /// Returns a variant of this format that reads only the needed columns. Other columns may be returned as null. The
+    /// variant still rejects the same invalid records.
     /// </summary>
     public virtual RowFormat Only(Func<string, bool> isNeeded) => this;
 
     /// <param name="isWrapped">
     /// Whether a single column is wrapped in an object, if the format supports both forms.
     /// </param>
-    /// <param name="place">Where the schemas are, for formats that have some.</param>
+    /// <param name="place">The registry location of the schema, for formats that use one.</param>
     /// <exception cref="SqlException">There is no such format, or it cannot write these columns.</exception>
     public static RowFormat Create(
         string format, IReadOnlyList<Column> columns, bool isWrapped, string delimiter, SchemaLocation place) =>
@@ -59,7 +60,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     /// <exception cref="SqlException">
     /// The format does not support this value, or there is not exactly one column.
     /// </exception>
-    public static void CheckWrapping(string format, int columns, bool isWrapped)
+    public static void CheckWrapping(string format, int columnCount, bool isWrapped)
     {
         var isSupported = format switch
         {
@@ -75,7 +76,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
                 $"{format} cannot write a single value {placement} a record. Remove WRAP_SINGLE_VALUE.");
         }
 
-        if (columns != 1)
+        if (columnCount != 1)
         {
             throw new SqlException("WRAP_SINGLE_VALUE applies to a value schema of exactly one column. Remove it.");
         }
@@ -118,12 +119,12 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
 }
 
 /// <summary>
-/// The keys of a topic. Without key columns, no key is written, and the keys of input records are ignored.
+/// Serializes the keys of a topic. Without key columns, no key is written, and the keys of input records are ignored.
 /// </summary>
 /// <param name="window">The window that follows each key; null if there is none.</param>
 internal sealed class KeyFormat(RowFormat rows, WindowClause? window = null) : ISerde<SqlKey>
 {
-    /// <summary>Refuses maps in keys: equal keys must have equal bytes, and equal maps may not.</summary>
+    /// <summary>Rejects maps in keys: equal keys need equal bytes, but equal maps can serialize differently.</summary>
     /// <exception cref="SqlException">A key column contains a map.</exception>
     public static void Check(IReadOnlyList<Column> columns)
     {

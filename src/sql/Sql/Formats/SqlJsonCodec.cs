@@ -10,7 +10,7 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>
-/// Values as JSON. Numbers keep their digits: a double has a point, and a decimal its zeros at the end.
+/// Reads and writes SQL values as JSON. A double is written with a decimal point, and a decimal keeps trailing zeros.
 /// </summary>
 internal static class SqlJsonCodec
 {
@@ -18,9 +18,9 @@ internal static class SqlJsonCodec
     private const int MaxDecimalDigits = 28;
 
     /// <param name="padsDecimals">
-    /// Whether to add the zeros that a <see cref="decimal"/> has no space for. The values of records need them, because
-    /// Connect's converters take the scale from the text. Keys must not have them: they keep the bytes that earlier
-    /// versions have stored.
+    /// Whether to pad a decimal to its type's scale with trailing zeros that <see cref="decimal"/> cannot store. Record
+    /// values need the padding, because Connect's converters infer the scale from the text. Keys must not be padded, so
+    /// that their bytes match those stored by earlier versions.
     /// </param>
     public static void Write(Utf8JsonWriter writer, object? value, SqlType type, bool padsDecimals = false)
     {
@@ -162,7 +162,7 @@ internal static class SqlJsonCodec
     private static bool FitsInDecimal(ReadOnlySpan<byte> number) =>
         number.Length <= MaxDecimalDigits && !number.ContainsAny((byte)'e', (byte)'E');
 
-    /// <summary>The characters before the point. Rounding may add one digit to them.</summary>
+    /// <summary>The number of characters before the decimal point. Rounding may later add one digit.</summary>
     private static int GetIntegerPartLength(ReadOnlySpan<byte> number)
     {
         var point = number.IndexOf((byte)'.');
@@ -295,8 +295,10 @@ internal static class SqlJsonCodec
         }
     }
 
-    /// <summary>Like ksqlDB, cuts the fraction off a number. Unlike it, refuses a number that is too large
-    /// instead of keeping its lowest bits.</summary>
+    /// <summary>
+    /// Reads an integer and truncates any fraction, as ksqlDB does. A number that is too large is rejected, whereas
+    /// ksqlDB keeps its lowest bits.
+    /// </summary>
     private static T ReadInteger<T>(JsonElement json, SqlType type)
         where T : IBinaryInteger<T> => ParseNumber(json, type, text =>
         {

@@ -3,7 +3,7 @@ namespace Milena.Sql.Functions;
 /// <summary>An aggregate function, bound to the argument types of a call.</summary>
 /// <param name="State">The type of the state that is kept between rows.</param>
 /// <param name="Add">Takes the state and a row's arguments, and returns the new state.</param>
-/// <param name="Remove">Takes a row that left a table out of the state; null if the function cannot do that.</param>
+/// <param name="Remove">Undoes <c>Add</c> for a row removed from a table; null if the function cannot undo.</param>
 /// <param name="Finish">Computes the result from the state.</param>
 /// <param name="Merge">Combines the states of two session windows that are merged.</param>
 internal sealed record Aggregate(

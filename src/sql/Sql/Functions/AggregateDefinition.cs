@@ -1,6 +1,7 @@
 namespace Milena.Sql.Functions;
 
 /// <summary>An aggregate function with all its overloads. Each overload creates the aggregate for a call.</summary>
+/// <param name="Forms">The overloads: a signature, and a factory for the aggregate.</param>
 internal sealed record AggregateDefinition(
     string Name, string Description, IReadOnlyList<(Signature Signature, Func<AggregateCall, Aggregate> Make)> Forms)
 {
@@ -35,7 +36,7 @@ internal sealed record AggregateDefinition(
             return aggregate;
         }
 
-        // The result is the state, whose owner accounts for its memory.
+        // Add returns the aggregate's state. The state's owner accounts for that memory, so the guard must not.
         var guard = new CallGuard(Growth.Usual) { CountsResults = false };
         Func<object?[], object?, object?> add = (row, state) => aggregate.Add(state, row);
         return aggregate with { Add = (state, row) => guard.Call(row, state, add) };

@@ -23,10 +23,14 @@ internal static class Aggregates
             ("items ARRAY<INTEGER> -> INTEGER", call => NumberAggregates.SumOfLists((ArrayType)call.Types[0])),
             ("items ARRAY<BIGINT> -> BIGINT", call => NumberAggregates.SumOfLists((ArrayType)call.Types[0])),
             ("items ARRAY<DOUBLE> -> DOUBLE", call => NumberAggregates.SumOfLists((ArrayType)call.Types[0]))),
-        new("AVG", "The average of a column; nulls are ignored.", ("value DOUBLE -> DOUBLE",
-            call => NumberAggregates.Average(call.Types[0]))),
-        new("STDDEV_SAMPLE", "The standard deviation of a sample.", ("value DOUBLE -> DOUBLE",
-            _ => NumberAggregates.Deviation(Math.Sqrt))),
+        new(
+            "AVG",
+            "The average of a column; nulls are ignored.",
+            ("value DOUBLE -> DOUBLE", call => NumberAggregates.Average(call.Types[0]))),
+        new(
+            "STDDEV_SAMPLE",
+            "The standard deviation of a sample.",
+            ("value DOUBLE -> DOUBLE", _ => NumberAggregates.Deviation(Math.Sqrt))),
         new(
             "STDDEV_SAMP",
             "The variance of a sample, which is the square of STDDEV_SAMPLE.",
@@ -35,10 +39,14 @@ internal static class Aggregates
             "CORRELATION",
             "Pearson's correlation coefficient of two columns, from -1 to 1; rows with a null are ignored.",
             ("x DOUBLE, y DOUBLE -> DOUBLE", _ => NumberAggregates.Correlation())),
-        new("MIN", "The smallest value; nulls are ignored.", ("value ORDERED -> ORDERED",
-            call => ValueAggregates.MinOrMax(call.Types[0], -1))),
-        new("MAX", "The largest value; nulls are ignored.", ("value ORDERED -> ORDERED",
-            call => ValueAggregates.MinOrMax(call.Types[0], 1))),
+        new(
+            "MIN",
+            "The smallest value; nulls are ignored.",
+            ("value ORDERED -> ORDERED", call => ValueAggregates.MinOrMax(call.Types[0], sign: -1))),
+        new(
+            "MAX",
+            "The largest value; nulls are ignored.",
+            ("value ORDERED -> ORDERED", call => ValueAggregates.MinOrMax(call.Types[0], sign: 1))),
         new(
             "EARLIEST_BY_OFFSET",
             "The first value, or the first so many as an array. Nulls are ignored, unless the last argument is FALSE.",
@@ -63,8 +71,10 @@ internal static class Aggregates
                 "value T, count INTEGER, ignore_nulls BOOLEAN -> ARRAY<T>",
                 call => ValueAggregates.ByOffset(
                     call, call.GetCountArgument(1), call.GetFlagArgument(2), isLatest: true))),
-        new("ATTR", "The value that all rows have; null where they have several.", ("value T -> T",
-            call => ValueAggregates.Single(call.Types[0]))),
+        new(
+            "ATTR",
+            "The value that all rows have; null where they have several.",
+            ("value T -> T", call => ValueAggregates.Single(call.Types[0]))),
         new(
             "COLLECT_LIST",
             "All values as an array, with nulls; at most as many as ksql.functions.collect_list.limit says.",

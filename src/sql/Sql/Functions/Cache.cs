@@ -2,14 +2,14 @@ using System.Collections.Concurrent;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Caches what is built from strings that repeat in every row, such as patterns.</summary>
+/// <summary>Caches objects, such as compiled patterns, that are built from strings which repeat in every row.</summary>
 internal sealed class Cache<T>(Func<string, T> make)
 {
     private const int Capacity = 1000;
     private const int MaxLength = 10_000;
     private const int MaxTotalLength = 100_000;
 
-    /// <summary>What building a value may allocate for each character.</summary>
+    /// <summary>The number of bytes that building a value may allocate per character of its string.</summary>
     private const long CharacterBytes = 512;
 
     private readonly ConcurrentDictionary<string, T> _values = new();

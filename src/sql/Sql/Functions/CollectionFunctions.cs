@@ -126,7 +126,7 @@ internal static class CollectionFunctions
     public static object? InvokeLambda(object? function, params object?[] arguments) =>
         ((Func<object?[], object?>)function!)(arguments);
 
-    /// <summary>Calls a lambda whose results are all kept, and reserves the memory of the result.</summary>
+    /// <summary>Calls a lambda and reserves memory for its result. For callers that retain every result.</summary>
     public static object? InvokeAndReserve(object? function, params object?[] arguments)
     {
         var result = InvokeLambda(function, arguments);

@@ -124,6 +124,7 @@ internal static class DistinctCounter
             hash = unchecked((hash ^ value) * FnvPrime);
         }
 
+        // The 64-bit finalizer of MurmurHash3.
         hash = unchecked((hash ^ (hash >> 33)) * 0xff51afd7ed558ccdUL);
         hash = unchecked((hash ^ (hash >> 33)) * 0xc4ceb9fe1a85ec53UL);
         return hash ^ (hash >> 33);

@@ -32,7 +32,8 @@ internal sealed record Function(
     Func<IReadOnlyList<SqlType?>, SqlType?>? ResultOf = null);
 
 /// <summary>The documentation of a function.</summary>
-/// <param name="Category">One of ksqlDB's, such as MATHEMATICAL.</param>
+/// <param name="Category">One of ksqlDB's function categories, such as MATHEMATICAL.</param>
+/// <param name="Forms">The signatures of the function's overloads.</param>
 internal sealed record FunctionDescription(
     string Name,
     FunctionKind Kind,
@@ -123,7 +124,7 @@ internal sealed class FunctionCatalog
             [.. call.Arguments.Select(argument => (argument as Literal)?.Value)],
             Settings);
 
-    /// <summary>Finds the overload that fits the arguments best. Its calls reserve their memory.</summary>
+    /// <summary>Finds the best overload for the arguments, wrapped so that each call reserves its memory.</summary>
     /// <exception cref="SqlException">There is no such function, or no overload accepts these arguments.</exception>
     public (Function Function, IReadOnlyList<SqlType> Parameters, SqlType Result) Find(
         string name, IReadOnlyList<SqlType?> arguments, FunctionKind kind = FunctionKind.Scalar)
@@ -160,8 +161,8 @@ internal sealed class FunctionCatalog
     }
 
     /// <summary>
-    /// Refuses unknown functions first. Otherwise their arguments would be refused, as columns that are unknown or not
-    /// grouped.
+    /// Rejects calls of unknown functions. This check runs first, because later checks would report a misleading error
+    /// about an unknown or ungrouped column in the call's arguments.
     /// </summary>
     /// <exception cref="SqlException">An expression calls a function that does not exist.</exception>
     public void CheckNames(IEnumerable<Expression> expressions)

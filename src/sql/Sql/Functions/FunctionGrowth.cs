@@ -1,8 +1,8 @@
 namespace Milena.Sql.Functions;
 
 /// <summary>
-/// The functions of ksqlDB's dialect that allocate more or less than usual. A test measures every function against this
-/// table.
+/// Classifies the functions of ksqlDB's dialect by how much memory they allocate relative to their arguments. A test
+/// measures every function against this table.
 /// </summary>
 internal static class FunctionGrowth
 {

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Milena.Sql.Functions;
 
 /// <summary>
-/// Converts case as Java does. .NET converts each letter separately, and leaves unchanged the letters that would become
-/// several.
+/// Converts case as Java does. .NET maps one character to one character, and so leaves unchanged the letters that
+/// expand, such as ß to SS.
 /// </summary>
 internal static class LetterCase
 {
@@ -21,6 +21,7 @@ internal static class LetterCase
 
     private static readonly Dictionary<char, string> SpecialLowerCases = new()
     {
+        // Capital I with a dot above, and the Kelvin sign.
         ['\u0130'] = "i\u0307",
         ['\u212A'] = "k",
     };

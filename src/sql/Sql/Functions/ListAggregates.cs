@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Sql.Functions;
 
-/// <summary>Aggregate functions that give arrays and maps, or count what is in them.</summary>
+/// <summary>Aggregate functions that collect values into arrays or maps, or count distinct values.</summary>
 internal static class ListAggregates
 {
     private const int MaxHistogramEntries = 1000;
@@ -62,8 +62,8 @@ internal static class ListAggregates
             type,
             type,
             Initial: new Dictionary<object, object?>(),
-            Add: (state, row) => AddToHistogram(state, row[0], 1),
-            Remove: (state, row) => AddToHistogram(state, row[0], -1),
+            Add: (state, row) => AddToHistogram(state, row[0], delta: 1),
+            Remove: (state, row) => AddToHistogram(state, row[0], delta: -1),
             Finish: state => state,
             Merge: MergeHistograms);
     }

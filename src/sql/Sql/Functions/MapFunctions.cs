@@ -68,6 +68,7 @@ internal static class MapFunctions
         int GetBucket(int hash) => (hash ^ (hash >>> 16)) & (buckets - 1);
     }
 
+    /// <summary>Reproduces Java's <c>hashCode()</c> of String, Long, Double, Boolean and Integer.</summary>
     private static int GetJavaHashCode(object key) => key switch
     {
         string text => text.Aggregate(0, (hash, character) => unchecked((hash * 31) + character)),

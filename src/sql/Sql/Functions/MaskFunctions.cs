@@ -10,6 +10,7 @@ internal static class MaskFunctions
         " Upper case becomes X, lower case x, a digit n and all else -, unless other characters are given; null leaves characters of a "
             + "kind as they are.";
 
+    /// <summary>The masks for upper case, lower case, digits and all other characters, in that order.</summary>
     private static readonly object?[] DefaultMasks = ["X", "x", "n", "-"];
 
     public static void AddTo(FunctionCatalog catalog)

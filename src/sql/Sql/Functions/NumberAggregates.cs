@@ -9,8 +9,8 @@ internal static class NumberAggregates
             SqlType.Bigint,
             SqlType.Bigint,
             Initial: 0L,
-            Add: (state, row) => UpdateCount(state, row, 1),
-            Remove: (state, row) => UpdateCount(state, row, -1),
+            Add: (state, row) => UpdateCount(state, row, sign: 1),
+            Remove: (state, row) => UpdateCount(state, row, sign: -1),
             Finish: state => state,
             Merge: (left, right) => (long)left! + (long)right!);
 
@@ -262,7 +262,7 @@ internal static class NumberAggregates
         }
         catch (ArithmeticException e)
         {
-            // Twenty more digits hold the sum of as many values as a BIGINT counts.
+            // A BIGINT row count is below 10^20, so twenty more digits are enough for any sum.
             var wider = new DecimalType(type.Precision + 20, type.Scale);
             throw new ArithmeticException($"{e.Message} A sum has the type of its values: CAST them to {wider}.", e);
         }

@@ -78,13 +78,13 @@ internal static class NumberFunctions
         catalog.Define("GREATEST", "The largest of several values of one type; nulls are ignored.")
             .Form(
                 "first ORDERED, values ORDERED... -> ORDERED",
-                arguments => FindExtreme(arguments, 1),
+                arguments => FindExtreme(arguments, sign: 1),
                 takesNull: true,
                 resultOf: types => CheckUnambiguousTypes("GREATEST", types));
         catalog.Define("LEAST", "The smallest of several values of one type; nulls are ignored.")
             .Form(
                 "first ORDERED, values ORDERED... -> ORDERED",
-                arguments => FindExtreme(arguments, -1),
+                arguments => FindExtreme(arguments, sign: -1),
                 takesNull: true,
                 resultOf: types => CheckUnambiguousTypes("LEAST", types));
         catalog.Define(
@@ -129,7 +129,7 @@ internal static class NumberFunctions
         logBase is <= 0 or 1 ? double.NaN : Math.Log(value) / Math.Log(logBase);
 
     /// <summary>
-    /// The cube root. It is exact if the root is an integer, which the system's library may miss in the last digit.
+    /// Returns the cube root. An integer root is returned exactly, although the system library may be off in the last digit.
     /// </summary>
     private static double CubeRoot(double value)
     {

@@ -55,12 +55,12 @@ internal static class PatternFunctions
     private static string ReplaceMatches(string text, RegularExpression pattern, string replacement)
     {
         var insertedLength = 0L;
-        var references = replacement.AsSpan().Count('$');
+        var groupReferenceCount = replacement.AsSpan().Count('$');
         return pattern.Replace(text, match =>
         {
             // A group in a lookahead can be longer than its match.
-            var longestGroup = references == 0 ? 0L : match.Groups.Values.Max(group => group.Length);
-            CallGuard.ReserveText(insertedLength + replacement.Length + (references * longestGroup));
+            var longestGroup = groupReferenceCount == 0 ? 0L : match.Groups.Values.Max(group => group.Length);
+            CallGuard.ReserveText(insertedLength + replacement.Length + (groupReferenceCount * longestGroup));
             var part = pattern.Expand(replacement, Allocations.ReserveMatch(match));
             insertedLength += part.Length;
             if (insertedLength > TextFunctions.MaxLength)

@@ -57,8 +57,8 @@ internal sealed record Signature(
     }
 
     /// <summary>Matches arguments with the parameters.</summary>
-    /// <param name="arguments">Null for NULL.</param>
-    /// <param name="bound">The types that variables stand for.</param>
+    /// <param name="arguments">The argument types. A null element stands for the untyped literal NULL.</param>
+    /// <param name="bound">Receives the type that each type variable is bound to.</param>
     /// <returns>A distance that is lower for a closer match; null if the arguments do not match.</returns>
     public int? Match(IReadOnlyList<SqlType?> arguments, out Dictionary<string, SqlType> bound)
     {
@@ -95,7 +95,7 @@ internal sealed record Signature(
         _ => type,
     };
 
-    /// <summary>As users read it: <c>SLICE(items ARRAY&lt;T&gt;, from INTEGER, to INTEGER)</c>.</summary>
+    /// <summary>Formats the signature for users: <c>SLICE(items ARRAY&lt;T&gt;, from INTEGER, to INTEGER)</c>.</summary>
     public string Format(string function)
     {
         var parameters = Parameters.Select(FormatParameter);
@@ -218,6 +218,7 @@ internal sealed record Signature(
                 depth += text[i] switch
                 {
                     '<' or '(' => 1,
+                    // The arrow of a lambda type is not a closing bracket.
                     '>' when text[i - 1] == '=' => 0,
                     '>' or ')' => -1,
                     _ => 0,
@@ -248,7 +249,7 @@ internal sealed record Signature(
 
     private sealed class TypeReader(string text, IReadOnlyDictionary<string, SqlType> types) : Reader(text, types)
     {
-        /// <remarks>DECIMAL alone is any decimal here.</remarks>
+        /// <remarks>In a signature, DECIMAL without precision and scale matches any decimal type.</remarks>
         public SqlType Read() => Current.Is("DECIMAL") && !Peek().Is("(") ? Variables["DECIMAL"] : ReadType();
     }
 }

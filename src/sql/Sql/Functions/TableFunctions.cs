@@ -32,6 +32,7 @@ internal static class TableFunctions
         var rows = new List<object?> { new List<object?>() };
         foreach (var column in columns)
         {
+            // Each column at most doubles the number of rows.
             var rowBytes = (3 * Sizes.Entry) + (IntPtr.Size * columns.Count);
             CallGuard.Reserve(2L * rows.Count * rowBytes);
             rows = [.. rows.Cast<List<object?>>().SelectMany(row => ExtendRow(row, column))];

@@ -74,10 +74,13 @@ internal static class TextFunctions
             "INSTR",
             "The position of a text in another, counted from 1, or 0. The search starts at a position, from the end where that is negative, "
                 + "and finds the given occurrence.")
-            .Form("text STRING, part STRING -> INTEGER", arguments => FindOccurrence(arguments, 1, 1), takesNull: true)
+            .Form(
+                "text STRING, part STRING -> INTEGER",
+                arguments => FindOccurrence(arguments, position: 1, occurrence: 1),
+                takesNull: true)
             .Form(
                 "text STRING, part STRING, position INTEGER -> INTEGER",
-                arguments => FindOccurrence(arguments, (int?)arguments[2], 1),
+                arguments => FindOccurrence(arguments, (int?)arguments[2], occurrence: 1),
                 takesNull: true)
             .Form(
                 "text STRING, part STRING, position INTEGER, occurrence INTEGER -> INTEGER",

@@ -68,7 +68,7 @@ internal static partial class UrlFunctions
         return !hasBrackets || Authority().IsMatch(authority);
     }
 
-    /// <summary>Such as <c>mailto:ann@example.com</c>, which has neither path nor query.</summary>
+    /// <summary>Whether the URL is like <c>mailto:ann@example.com</c>, which has neither path nor query.</summary>
     private static bool IsOpaque(Match url) =>
         url.Groups["scheme"].Success && !url.Groups["authority"].Success && !url.Groups["path"].Value.StartsWith('/');
 
@@ -178,11 +178,13 @@ internal static partial class UrlFunctions
         return Encoding.UTF8.GetString([.. bytes]);
     }
 
+    /// <summary>Matches <c>[scheme:][//authority]path[?query][#fragment]</c>.</summary>
     [GeneratedRegex(
         """^(?:(?<scheme>[A-Za-z][A-Za-z0-9+.-]*):)?(?://(?<authority>(?:[^/?#%\s"<>\\^`{|}]|%[0-9A-Fa-f]{2})*))?(?<path>(?:[^?#%[\]\s"<>\\^`{|}]|%[0-9A-Fa-f]{2})*)(?:\?(?<query>(?:[^#%\s"<>\\^`{|}]|%[0-9A-Fa-f]{2})*))?(?:#(?<fragment>(?:[^#%\s"<>\\^`{|}]|%[0-9A-Fa-f]{2})*))?$""",
         RegexOptions.CultureInvariant | RegexOptions.NonBacktracking)]
     private static partial Regex Url();
 
+    /// <summary>Matches <c>[user@]host[:port]</c>, where the host is an IPv6 address, an IPv4 address or a name.</summary>
     [GeneratedRegex(
         """^(?:[^@]*@)?(?<host>\[[0-9A-Fa-f:.]+\]|[0-9]{1,3}(?:\.[0-9]{1,3}){3}|(?:[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.)*[A-Za-z](?:[A-Za-z0-9-]*[A-Za-z0-9])?\.?)(?::(?<port>[0-9]{0,9}))?$""",
         RegexOptions.CultureInvariant | RegexOptions.NonBacktracking)]

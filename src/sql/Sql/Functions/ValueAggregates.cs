@@ -1,6 +1,6 @@
 namespace Milena.Sql.Functions;
 
-/// <summary>Aggregate functions that choose values.</summary>
+/// <summary>Aggregate functions that return some of their input values, such as MIN or LATEST_BY_OFFSET.</summary>
 internal static class ValueAggregates
 {
     private static long _lastSequenceNumber;
@@ -76,7 +76,10 @@ internal static class ValueAggregates
         }
     }
 
-    /// <summary>ATTR. It keeps each value with its count, so that rows can be removed.</summary>
+    /// <summary>
+    /// ATTR: the value that all rows share, or null if they differ. The state counts each distinct value, so that rows
+    /// can be removed.
+    /// </summary>
     public static Aggregate Single(SqlType type) => new(
         State: new ArrayType(new StructType([("VALUE", type), ("COUNT", SqlType.Integer)])),
         Result: type,

@@ -9,6 +9,8 @@ namespace Milena.Sql.Limits;
 /// </summary>
 internal static class Allocations
 {
+    // Estimated bytes for one part of a split text, one regex match, one regex group, one parsed JSON or array item,
+    // and the backtracking state of one regex group at one character.
     private const int PartBytes = 80;
     private const int MatchBytes = 400;
     private const int GroupBytes = 200;
@@ -38,10 +40,10 @@ internal static class Allocations
         return text.EnumerateRunes().Select(character => character.ToString());
     }
 
-    /// <summary>Reserves for a list of small values.</summary>
+    /// <summary>Reserves memory for a list of <paramref name="count"/> small values.</summary>
     public static void ReserveParts(long count) => CallGuard.Reserve(PartBytes * count);
 
-    /// <summary>Reserves for parsing JSON or an array literal, and for converting each of its items.</summary>
+    /// <summary>Reserves memory for parsing JSON or an array literal, and for converting each of its items.</summary>
     public static void ReserveItems(string text)
     {
         if (text.Length > ShortLength)
@@ -58,7 +60,7 @@ internal static class Allocations
         return (4L * json.Length) + (PartBytes * separators) + (ItemBytes * containers);
     }
 
-    /// <summary>Reserves for writing a value as text or JSON.</summary>
+    /// <summary>Reserves memory for writing a value as text or JSON.</summary>
     public static void ReserveEncoding(object? value, SqlType? type) =>
         CallGuard.Reserve(RowEncoding.EstimateBytes(value, type));
 
@@ -75,7 +77,8 @@ internal static class Allocations
     }
 
     /// <summary>
-    /// Finds and reserves matches one by one. LINQ would ask their collection for its count, which finds them all.
+    /// Enumerates matches lazily and reserves memory for each. LINQ is avoided, because it would read the collection's
+    /// count, which finds all matches before any memory is reserved.
     /// </summary>
     public static IEnumerable<Match> ReserveMatches(IEnumerable<Match> matches)
     {
@@ -85,7 +88,7 @@ internal static class Allocations
         }
     }
 
-    /// <summary>Reserves for a match, and for the texts of its groups, which may overlap.</summary>
+    /// <summary>Reserves memory for a match and for the texts of its groups, which may overlap.</summary>
     public static Match ReserveMatch(Match match)
     {
         var bytes = (long)MatchBytes;

@@ -4,14 +4,15 @@ using Milena.Model;
 
 namespace Milena.Sql.Limits;
 
-/// <summary>Holds memory of a budget that it can give back at any time.</summary>
+/// <summary>A cache that holds memory from a budget and can release it at any time.</summary>
 internal interface ICache
 {
     void Clear();
 }
 
 /// <summary>
-/// Knows the caches of each budget, so that no statement fails for the memory that they hold. Thread-safe.
+/// Tracks the caches of each memory budget, so that they can be cleared before a statement fails for lack of memory.
+/// Thread-safe.
 /// </summary>
 internal static class Caches
 {
@@ -24,7 +25,7 @@ internal static class Caches
         CachesByBudget.GetOrCreateValue(memory).TryRemove(cache, out _);
 
     /// <summary>Clears all caches of a budget.</summary>
-    /// <returns>Whether it has any.</returns>
+    /// <returns>Whether the budget has any caches.</returns>
     public static bool ClearAll(ServiceMemory memory)
     {
         var caches = CachesByBudget.GetOrCreateValue(memory).Keys;

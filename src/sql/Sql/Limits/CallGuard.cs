@@ -8,10 +8,13 @@ namespace Milena.Sql.Limits;
 /// </remarks>
 internal sealed class CallGuard(Growth growth)
 {
-    /// <summary>Smaller calls do not touch the budget. A thread runs one call at a time.</summary>
+    /// <summary>
+    /// Calls that allocate less than this are not charged to the budget. That is safe, because each thread runs only one
+    /// call at a time.
+    /// </summary>
     private const int SmallCallBytes = 64 << 10;
 
-    /// <summary>Smaller results count as a part of the plan.</summary>
+    /// <summary>Results up to this size are not reserved separately; they count as part of the plan's memory.</summary>
     private const int SmallResultBytes = 1 << 10;
 
     private const int PersistentWorstCaseDivisor = 16;
@@ -19,12 +22,16 @@ internal sealed class CallGuard(Growth growth)
     [ThreadStatic]
     private static Frame _frame;
 
-    /// <summary>Null in a persistent query. It is planned once, and has a new budget for each attempt.</summary>
+    /// <summary>
+    /// The budget that was current during planning. Null for a persistent query, which is planned once but gets a new
+    /// budget each time it is started.
+    /// </summary>
     private readonly StatementBudget? _planningBudget = StatementBudget.Current;
     private readonly Lock _gate = new();
     private StatementBudget? _resultBudget;
     private long _reservedResultBytes;
 
+    /// <summary>Whether the guard reserves memory for the results of calls.</summary>
     public bool CountsResults { get; init; } = true;
 
     private StatementBudget? Budget => _planningBudget ?? StatementBudget.Current;
@@ -32,7 +39,7 @@ internal sealed class CallGuard(Growth growth)
     /// <summary>
     /// Declares bytes that the running call is about to allocate, besides those of its <see cref="Growth"/>.
     /// </summary>
-    /// <exception cref="SqlException">The budget lacks them.</exception>
+    /// <exception cref="SqlException">The memory budget is exhausted.</exception>
     public static void Reserve(long bytes) => _frame.Add(bytes);
 
     /// <summary>
@@ -40,7 +47,8 @@ internal sealed class CallGuard(Growth growth)
     /// arguments.
     /// </summary>
     /// <remarks>
-    /// A persistent query reserves only a part of it, because it could never get past a record that it wrongly rejects.
+    /// A persistent query reserves only a fraction of the estimate. If an overestimate made it fail on a record, it
+    /// would fail on that record again after every restart.
     /// </remarks>
     public static void ReserveWorstCase(long bytes)
     {
@@ -52,7 +60,7 @@ internal sealed class CallGuard(Growth growth)
         Reserve(bytes);
     }
 
-    /// <summary>Declares the length that the text of the running call is about to reach.</summary>
+    /// <summary>Declares the length that the string being built by the running call is about to reach.</summary>
     /// <exception cref="SqlException">The budget lacks the memory for the text and its builder.</exception>
     public static void ReserveText(long length)
     {
@@ -132,7 +140,7 @@ internal sealed class CallGuard(Growth growth)
         }
     }
 
-    /// <summary>The call that runs on a thread.</summary>
+    /// <summary>The memory accounting of the call that is running on the current thread.</summary>
     private struct Frame
     {
         public CallGuard? Guard;

@@ -6,18 +6,18 @@ namespace Milena.Sql.Limits;
 /// </remarks>
 internal enum Growth
 {
-    /// <summary>It only reads its arguments, so they are not measured.</summary>
+    /// <summary>The function only reads its arguments, so their size is not measured.</summary>
     None = 0,
 
-    /// <summary>It copies its arguments.</summary>
+    /// <summary>The function copies its arguments.</summary>
     Copy = 2,
 
-    /// <summary>The default: it converts or escapes its arguments in a few passes.</summary>
+    /// <summary>The default: the function converts or escapes its arguments in a few passes.</summary>
     Usual = 12,
 
-    /// <summary>It can make an object for each character.</summary>
+    /// <summary>The function may allocate an object per character.</summary>
     PerCharacter = 32,
 
-    /// <summary>It parses a pattern or literal, with several objects for each character.</summary>
+    /// <summary>The function parses a pattern or literal, allocating several objects per character.</summary>
     Parsing = 256,
 }

@@ -4,12 +4,13 @@ using Milena.Model;
 namespace Milena.Sql.Limits;
 
 /// <summary>
-/// Counts the bytes of one owner, and reserves them in steps, so that most changes take no lock. Thread-safe.
+/// Tracks the memory used by one owner, such as a statement. The account reserves ahead from the shared budget in
+/// fixed-size steps, so most updates need no lock. Thread-safe.
 /// </summary>
-/// <param name="owner">The subject of the error message.</param>
+/// <param name="owner">How error messages name the owner, such as "The statement".</param>
 /// <param name="related">
-/// An account of the same request or session. An error reports the bytes of all related accounts, because a retry would
-/// hold them too.
+/// Another account of the same request or session. An out-of-memory error reports the total of all related accounts,
+/// because a retry would need all of that memory again.
 /// </param>
 internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAccount? related = null) : IDisposable
 {
@@ -24,7 +25,10 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
     private long _reservedBytes;
     private bool _isDisposed;
 
-    /// <summary>Whether the owner outlives requests. It then leaves the last quarter of the budget to them.</summary>
+    /// <summary>
+    /// Whether the owner outlives requests. Such an owner cannot use the last quarter of the budget, which is left for
+    /// requests.
+    /// </summary>
     public bool IsLongLived { get; init; }
 
     /// <summary>Memory that the owner uses up before it draws from the shared budget; null for none.</summary>
@@ -35,7 +39,7 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
     private long MaxBytes => IsLongLived ? memory.MaxBytes / 4 * 3 : memory.MaxBytes;
 
     /// <summary>Reserves bytes, or releases them if the number is negative. Does nothing after disposal.</summary>
-    /// <exception cref="SqlException">The budget lacks the bytes. They are then not counted.</exception>
+    /// <exception cref="SqlException">The memory budget is exhausted. The account is left unchanged.</exception>
     public void Add(long bytes)
     {
         var total = Math.Max(0, Interlocked.Add(ref _bytes, bytes));
@@ -50,7 +54,7 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
         }
     }
 
-    /// <summary>Releases the bytes that are reserved ahead.</summary>
+    /// <summary>Releases memory that was reserved ahead but is not in use.</summary>
     public void Trim()
     {
         lock (_gate)
@@ -122,8 +126,8 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
         var needed = ownBytes + missing;
         var cause = new MemoryLimitException(owner, needed, memory.MaxBytes);
 
-        // Work that grows row by row always fails just below the limit, so other work is the cause only if it holds the
-        // larger part.
+        // A retry helps only if other work caused the shortage. An owner that grows row by row always fails just below
+        // the limit, even if it could never fit. So other work is blamed only if it holds at least as much memory.
         var otherBytes = memory.ReservedBytes - ownBytes;
         var isRetriable = needed <= MaxBytes && ownBytes <= otherBytes;
         var message = cause.Message;

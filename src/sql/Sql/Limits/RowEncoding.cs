@@ -8,6 +8,7 @@ namespace Milena.Sql.Limits;
 /// </summary>
 internal sealed class RowEncoding(IEnumerable<SqlType> columns)
 {
+    // Estimated buffer bytes per value, per character, and per character of a long string that needs escaping.
     private const int ValueBytes = 128;
     private const int CharacterBytes = 6;
     private const int EscapedCharacterBytes = 36;

@@ -15,14 +15,14 @@ internal static class Sizes
     /// <summary>A token, with its part of the syntax tree.</summary>
     public const int Token = 128;
 
-    /// <summary>A compiled expression without its parts, or a column of a planned source.</summary>
+    /// <summary>A compiled expression excluding its subexpressions, or a column of a planned source.</summary>
     public const int PlanNode = 384;
 
     /// <summary>A planned SELECT or source, without its expressions and columns.</summary>
     public const int PlanStep = 4096;
 
     /// <summary>
-    /// Up to this many values are not measured: even at their maximum length they take only about
+    /// Lists of up to this many values skip the size check, because even at their maximum length they total only about
     /// <see cref="MaxComputed"/>.
     /// </summary>
     public const int FewValues = 8;
@@ -36,8 +36,8 @@ internal static class Sizes
     private const int ObjectHeader = 24;
     private const int Reference = 8;
 
-    /// <summary>Adds a value to those that are computed together.</summary>
-    /// <exception cref="SqlException">Together they are too large.</exception>
+    /// <summary>Adds a value's size to the running total in <paramref name="bytes"/>, and returns the value.</summary>
+    /// <exception cref="SqlException">The total exceeds <see cref="MaxComputed"/>.</exception>
     public static object? CountAgainstLimit(object? value, ref long bytes)
     {
         bytes += Of(value);

@@ -3,17 +3,18 @@ using Milena.Model;
 namespace Milena.Sql.Limits;
 
 /// <summary>
-/// The memory and the cancellation of one statement: its text, tokens, syntax tree, plan and computed values.
-/// Thread-safe.
+/// The memory budget and cancellation token of one statement. The budget covers the statement's text, tokens, syntax
+/// tree, plan and computed values. Thread-safe.
 /// </summary>
 /// <remarks>
-/// It is ambient, so every parser and planner sees it. Stored statements are replayed without one, because they must
-/// not fail.
+/// The budget is ambient (async-local), so every parser and planner sees it. Stored statements are replayed without a
+/// budget, because replay must not fail.
 /// </remarks>
 internal sealed class StatementBudget : IDisposable
 {
     /// <summary>
-    /// These bytes need no reservation, so that ROLLBACK, CLOSE and TERMINATE can free a budget that is full.
+    /// An allowance that each statement may use without reserving it. It lets ROLLBACK, CLOSE and TERMINATE run, and
+    /// release memory, even when the shared budget is exhausted.
     /// </summary>
     public const int FreeBytes = 32 << 10;
 
@@ -67,8 +68,8 @@ internal sealed class StatementBudget : IDisposable
     public static StatementBudget BeginPersistent(ServiceMemory memory) =>
         new(memory, new MemoryAccount(memory, "The query") { IsLongLived = true, Dedicated = PersistentQueryMemory });
 
-    /// <summary>Announces a step of parsing or planning.</summary>
-    /// <param name="bytes">What the step allocates and keeps until the statement ends.</param>
+    /// <summary>Checks for cancellation and reserves memory before a step of parsing or planning.</summary>
+    /// <param name="bytes">The memory that the step allocates and retains until the statement ends.</param>
     /// <exception cref="SqlException">The budget lacks the bytes.</exception>
     /// <exception cref="OperationCanceledException">The statement is cancelled.</exception>
     public static void Step(long bytes = 0)
@@ -84,10 +85,10 @@ internal sealed class StatementBudget : IDisposable
     public void Add(long bytes) => _account.Add(bytes);
 
     /// <summary>
-    /// Keeps the memory reserved for a prepared statement or cursor, until the result is disposed too.
+    /// Keeps the statement's memory reserved for a prepared statement or cursor, until the returned handle is disposed.
     /// </summary>
     /// <param name="countsAll">
-    /// Whether <see cref="FreeBytes"/> are reserved too, because a session can have many such owners.
+    /// Whether to also reserve the <see cref="FreeBytes"/> allowance, which adds up if a session retains many statements.
     /// </param>
     public IDisposable Retain(bool countsAll = false)
     {
@@ -107,7 +108,8 @@ internal sealed class StatementBudget : IDisposable
         if (!hadEnded)
         {
             Ambient.Value = _outer;
-            // Sessions retain thousands of prepared statements, each far smaller than a step of its account.
+            // Release what was reserved ahead: a session may retain thousands of prepared statements, each far smaller
+            // than the account's reservation step.
             _account.Trim();
             ReleaseOwner();
         }

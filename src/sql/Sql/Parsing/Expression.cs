@@ -6,6 +6,7 @@ internal abstract record Expression
     /// <summary>The direct subexpressions.</summary>
     public virtual IEnumerable<Expression> Parts => [];
 
+    /// <summary>This expression and all its subexpressions, at any depth.</summary>
     public IEnumerable<Expression> All
     {
         get
@@ -23,8 +24,8 @@ internal sealed record Literal(object? Value) : Expression;
 internal sealed record ColumnReference(string? Source, string Name) : Expression
 {
     /// <summary>
-    /// Whether the whole reference was written in double quotes, like a string of other languages. Only errors depend
-    /// on it.
+    /// Whether the whole reference was written in double quotes, which suggests that the user meant a string literal.
+    /// Affects only error messages.
     /// </summary>
     public bool IsInDoubleQuotes { get; init; }
 
@@ -44,8 +45,8 @@ internal sealed record Unary(string Operator, Expression Operand) : Expression
 internal sealed record Binary(string Operator, Expression Left, Expression Right) : Expression
 {
     /// <summary>
-    /// Whether a decimal result is rounded to the 28 digits of <see cref="decimal"/>, as in queries that earlier
-    /// versions made.
+    /// Whether a decimal result is rounded to the 28 digits of <see cref="decimal"/>. True for queries that were
+    /// created by earlier versions.
     /// </summary>
     public bool IsRounded { get; init; }
 
@@ -72,7 +73,7 @@ internal sealed record IsNull(Expression Value) : Expression
     public override IEnumerable<Expression> Parts => [Value];
 }
 
-/// <param name="Value">Null where each case has a condition of its own.</param>
+/// <param name="Value">The operand of a simple CASE; null for a searched CASE, where each WHEN is a condition.</param>
 internal sealed record Case(
     Expression? Value, IReadOnlyList<(Expression When, Expression Then)> Cases, Expression? Else) : Expression
 {

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Milena.Sql.Parsing;
 
 /// <summary>
-/// Reads expressions. Operators bind as in ksqlDB: OR, AND, NOT, comparisons, + and -, then * / and %, then signs.
+/// Parses expressions with ksqlDB's operator precedence. From lowest to highest: OR, AND, NOT, comparisons, + and -,
+/// then * / and %, then unary signs.
 /// </summary>
 internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string, SqlType> types) : Reader(text, types)
 {
@@ -188,7 +189,8 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
     {
         if (TryTake("-"))
         {
-            // The sign is part of a whole number, because the smallest ones have no positive counterpart.
+            // Parse the sign together with the digits, because int.MinValue and long.MinValue have no positive
+            // counterpart.
             if (Current.Kind == TokenKind.Integer)
             {
                 return ParseIntegerLiteral($"-{Take().Text}");
@@ -300,14 +302,14 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
         if (TryTake("EXISTS", "("))
         {
-            return ReadSubQueryExpression(SubQueryKind.Exists, null);
+            return ReadSubQueryExpression(SubQueryKind.Exists, value: null);
         }
 
         if (TryTake("("))
         {
             if (IsAtQuery)
             {
-                return ReadSubQueryExpression(SubQueryKind.Value, null);
+                return ReadSubQueryExpression(SubQueryKind.Value, value: null);
             }
 
             var inner = ReadExpression();

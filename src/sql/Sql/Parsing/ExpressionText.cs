@@ -50,7 +50,7 @@ internal static class ExpressionText
         _ => throw new InvalidOperationException(expression.GetType().Name),
     };
 
-    /// <summary>Numbers of different types have different texts.</summary>
+    /// <summary>Formats a literal so that equal numbers of different types get different texts.</summary>
     private static string FormatLiteral(object value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture)!;

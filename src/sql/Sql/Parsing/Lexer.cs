@@ -9,7 +9,7 @@ internal sealed class Lexer(string text)
     [
         "->", "=>", ":=", "<>", "!=", "<=", ">=", "||", "=", "<", ">", "+", "-", "*", "/", "%", "(", ")", "[", "]",
         ",", ".", ";", "{", "}", "?",
-        // Operators of other databases: the parser says what to write instead.
+        // Unsupported operators of other databases. They are tokenized so that the parser can suggest an alternative.
         "::", "!~", "~", "^",
     ];
 
@@ -18,7 +18,7 @@ internal sealed class Lexer(string text)
     /// <exception cref="SqlException">A string or comment is not terminated, or a character is not valid.</exception>
     public static List<Token> Read(string text)
     {
-        // A literal is copied into a builder, and from there into its token.
+        // Reserve twice the text's size, because a literal is copied into a builder and then into its token.
         StatementBudget.Step(2 * Sizes.Of(text));
         var lexer = new Lexer(text);
         var tokens = new List<Token>();
@@ -31,7 +31,7 @@ internal sealed class Lexer(string text)
         return tokens;
     }
 
-    /// <summary>As <see cref="Read"/>, but reads only as far as the tokens are taken, and reserves nothing.</summary>
+    /// <summary>Like <see cref="Read"/>, but tokenizes lazily and reserves no memory.</summary>
     public static IEnumerable<Token> Scan(string text)
     {
         var lexer = new Lexer(text);
@@ -48,7 +48,7 @@ internal sealed class Lexer(string text)
         return (before.Count('\n') + 1, position - before.LastIndexOf('\n'));
     }
 
-    /// <returns>The null character beyond the end of the text.</returns>
+    /// <returns>The character, or '\0' if the position is past the end of the text.</returns>
     private char PeekCharacter(int ahead = 0) => _position + ahead < text.Length ? text[_position + ahead] : '\0';
 
     private Token ReadToken()

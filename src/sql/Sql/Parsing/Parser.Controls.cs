@@ -8,7 +8,7 @@ internal sealed partial class Parser
     {
         if (TryTake("TERMINATE"))
         {
-            // Older versions of ksqlDB had the word QUERY there.
+            // Accept TERMINATE QUERY id, the syntax of older ksqlDB versions.
             if (Peek().Kind is TokenKind.Word or TokenKind.QuotedName)
             {
                 TryTake("QUERY");
@@ -36,7 +36,7 @@ internal sealed partial class Parser
 
         if (TryTake("UNSET"))
         {
-            return new SetProperty(ReadStringLiteral("the name of a setting"), null);
+            return new SetProperty(ReadStringLiteral("the name of a setting"), Value: null);
         }
 
         if (TryTake("DEFINE"))
@@ -48,7 +48,7 @@ internal sealed partial class Parser
 
         if (TryTake("UNDEFINE"))
         {
-            return new DefineVariable(ReadVariableName(), null);
+            return new DefineVariable(ReadVariableName(), Value: null);
         }
 
         if (Current.Is("RUN"))
@@ -76,11 +76,11 @@ internal sealed partial class Parser
         return GetTextFrom(start);
     }
 
-    private string ReadStringLiteral(string what)
+    private string ReadStringLiteral(string expectedDescription)
     {
         if (Current.Kind != TokenKind.Text)
         {
-            throw Wrong($"expected {what} in quotes, and found {Current}");
+            throw Wrong($"expected {expectedDescription} in quotes, and found {Current}");
         }
 
         return Take().Text;

@@ -46,7 +46,7 @@ internal sealed partial class Parser
 
         if (TryTake("CONNECTORS"))
         {
-            return new ShowConnectors(null);
+            return new ShowConnectors(IsSource: null);
         }
 
         var isSource = TryTake("SOURCE", "CONNECTORS");
@@ -86,13 +86,13 @@ internal sealed partial class Parser
         var isLastToken = Peek().Is(";") || Peek().Kind == TokenKind.End;
         if (IsName && isLastToken)
         {
-            return new Explain(ReadName(), null);
+            return new Explain(ReadName(), Explained: null);
         }
 
         var start = Current.Start;
         var statement = ReadNested(ReadStatement);
         statement.Text = GetTextFrom(start);
-        return new Explain(null, statement);
+        return new Explain(QueryId: null, statement);
     }
 
     private ReadOnlyStatement ReadDescribe()
@@ -188,7 +188,7 @@ internal sealed partial class Parser
     private TimeSpan? ReadOptionalTimeout() => TryTake("TIMEOUT") ? ReadDuration() : null;
 
     /// <summary>Reads the name of a topic or subject, which keeps its case with or without quotes.</summary>
-    private string ReadResourceName(string what)
+    private string ReadResourceName(string expectedDescription)
     {
         if (Current.Kind == TokenKind.Text)
         {
@@ -196,11 +196,11 @@ internal sealed partial class Parser
         }
 
         var token = Current;
-        var name = ReadName(what);
+        var name = ReadName(expectedDescription);
         var isAtSeparator = Current.Is("-") || Current.Is(".");
         if (isAtSeparator && Current.Start == token.End)
         {
-            throw Wrong($"{what} with '{Current.Text}' in it has to stand in quotes");
+            throw Wrong($"{expectedDescription} with '{Current.Text}' in it has to stand in quotes");
         }
 
         return token.Kind == TokenKind.QuotedName ? name : GetTextFrom(token.Start);

@@ -9,13 +9,13 @@ internal sealed record QueryExpression(
     int? Limit,
     int? Offset)
 {
-    /// <summary>Set instead of <see cref="Limit"/> where that is no plain number.</summary>
+    /// <summary>The LIMIT expression, set instead of <see cref="Limit"/> if it is not an integer literal.</summary>
     public Expression? LimitValue { get; init; }
 
-    /// <summary>Set instead of <see cref="Offset"/> where that is no plain number.</summary>
+    /// <summary>The OFFSET expression, set instead of <see cref="Offset"/> if it is not an integer literal.</summary>
     public Expression? OffsetValue { get; init; }
 
-    /// <summary>Whether the named queries may use themselves.</summary>
+    /// <summary>Whether the query has WITH RECURSIVE, so that its named queries may refer to themselves.</summary>
     public bool IsRecursive { get; init; }
 }
 
@@ -34,17 +34,17 @@ internal enum SetOperator
     /// <summary>The distinct rows that only the first query has.</summary>
     Except,
 
-    /// <summary>Each row as often as the query with fewer of them has it.</summary>
+    /// <summary>A row that occurs m times in the first query and n times in the second occurs min(m, n) times.</summary>
     IntersectAll,
 
-    /// <summary>Each row as many times as the first query has it more often than the second.</summary>
+    /// <summary>A row that occurs m times in the first query and n times in the second occurs max(m - n, 0) times.</summary>
     ExceptAll,
 }
 
 /// <summary>One operand of a set operation: either a SELECT or a query in parentheses.</summary>
 internal sealed record QueryBranch(SetOperator Operator, Query? Select, QueryExpression? Nested)
 {
-    /// <summary>The first SELECT within it.</summary>
+    /// <summary>The first SELECT within this operand.</summary>
     public Query First => Select ?? Nested!.Branches[0].First;
 }
 
@@ -68,7 +68,7 @@ internal enum SubQueryKind
 
 /// <summary>A query within an expression.</summary>
 /// <param name="Value">The left operand of IN.</param>
-/// <param name="Text">As it was written.</param>
+/// <param name="Text">The original SQL text of the subquery.</param>
 internal sealed record SubQuery(SubQueryKind Kind, Expression? Value, QueryExpression Query, string Text) : Expression
 {
     public override IEnumerable<Expression> Parts => Value is null ? [] : [Value];

@@ -3,14 +3,14 @@ namespace Milena.Sql.Parsing;
 /// <summary>The syntax that only pull queries have: ORDER BY, UNION, WITH and subqueries.</summary>
 internal partial class QueryReader
 {
-    /// <summary>Each source passes its rows to the next, so longer chains would overflow the stack.</summary>
+    /// <summary>Limits the sources per statement. Their readers are chained, and more would overflow the stack.</summary>
     private const int MaxSources = 1000;
 
     private bool _allowsPullSyntax;
     private int _sourceCount;
     private string? _lastPullOnlyClause;
 
-    /// <summary>A SELECT as a statement of its own.</summary>
+    /// <summary>Reads a top-level SELECT statement.</summary>
     protected Select ReadSelectStatement()
     {
         _allowsPullSyntax = true;
@@ -122,10 +122,10 @@ internal partial class QueryReader
         return new QueryExpression(with, branches, orderBy, limit, offset);
     }
 
-    private SetOperator ReadUnionOrExcept(IReadOnlyList<QueryBranch> before)
+    private SetOperator ReadUnionOrExcept(IReadOnlyList<QueryBranch> precedingBranches)
     {
         var isUnion = Current.Is("UNION");
-        var isDistinct = TakeSetOperator(before);
+        var isDistinct = TakeSetOperator(precedingBranches);
         if (!isUnion)
         {
             return SetOperator.Except;
@@ -156,7 +156,8 @@ internal partial class QueryReader
     }
 
     /// <summary>
-    /// The last SELECT, which has consumed the LIMIT of the whole query; null if the query ends with a parenthesis.
+    /// Returns the last SELECT, or null if the query ends with a parenthesis. A trailing LIMIT is parsed as part of
+    /// that SELECT, although it applies to the whole query.
     /// </summary>
     private static Query? FindLastSelect(IReadOnlyList<QueryBranch> branches)
     {
@@ -189,11 +190,11 @@ internal partial class QueryReader
     }
 
     /// <summary>Reads the set operator that follows the given branches.</summary>
-    /// <returns>Whether DISTINCT came with it.</returns>
-    private bool TakeSetOperator(IReadOnlyList<QueryBranch> before)
+    /// <returns>Whether DISTINCT follows the operator.</returns>
+    private bool TakeSetOperator(IReadOnlyList<QueryBranch> precedingBranches)
     {
         RequirePullQuery(Current.Text);
-        if (FindLastSelect(before) is { Limit: not null })
+        if (FindLastSelect(precedingBranches) is { Limit: not null })
         {
             throw Wrong(
                 $"LIMIT stands behind the last SELECT of {Current.Text}; one of a single SELECT needs parentheses around it");
@@ -207,12 +208,12 @@ internal partial class QueryReader
     {
         if (!TryTake("("))
         {
-            return new QueryBranch(joinedBy, ReadQuery(), null);
+            return new QueryBranch(joinedBy, ReadQuery(), Nested: null);
         }
 
         var nested = ReadSubQuery();
         Expect(")");
-        return new QueryBranch(joinedBy, null, nested);
+        return new QueryBranch(joinedBy, Select: null, nested);
     }
 
     private Ordering ReadOrdering()

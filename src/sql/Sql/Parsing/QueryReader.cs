@@ -69,25 +69,25 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
     {
         if (TryTake("*"))
         {
-            return new SelectItem(null, null, IsAll: true, null);
+            return new SelectItem(Value: null, Alias: null, IsAll: true, Of: null);
         }
 
         if (IsName && Peek().Is(".") && Peek(2).Is("*"))
         {
             var source = ReadName();
             Expect(".", "*");
-            return new SelectItem(null, null, IsAll: true, source);
+            return new SelectItem(Value: null, Alias: null, IsAll: true, Of: source);
         }
 
         var value = ReadExpression();
         if (TryTake("->", "*"))
         {
-            return new SelectItem(value, null, IsAll: true, null);
+            return new SelectItem(value, Alias: null, IsAll: true, Of: null);
         }
 
         var hasAlias = TryTake("AS") || IsName;
         var alias = hasAlias ? ReadName("the name of a column") : null;
-        return new SelectItem(value, alias, IsAll: false, null);
+        return new SelectItem(value, alias, IsAll: false, Of: null);
     }
 
     private SourceReference ReadSource()
@@ -141,7 +141,7 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         TimeSpan? before = null, after = null, grace = null;
         if (kind == "CROSS")
         {
-            return new JoinClause(kind, source, null, null, null, new Literal(true));
+            return new JoinClause(kind, source, Before: null, After: null, Grace: null, On: new Literal(true));
         }
 
         if (TryTake("WITHIN"))

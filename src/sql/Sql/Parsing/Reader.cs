@@ -20,7 +20,8 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
     ];
 
     /// <summary>
-    /// The error at the current token. If the token belongs to unsupported SQL, the error says that instead.
+    /// Creates a syntax error at the current token. If the token is part of a known unsupported construct, the error
+    /// names that construct instead of <paramref name="problem"/>.
     /// </summary>
     protected override SqlException Wrong(string problem) =>
         CreateErrorAtCurrentToken(UnsupportedSql.ExplainFailureAt(Tokens, At) ?? $"{problem}.");

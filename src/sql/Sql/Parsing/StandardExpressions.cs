@@ -1,6 +1,6 @@
 namespace Milena.Sql.Parsing;
 
-/// <param name="Number">From 1.</param>
+/// <summary>A positional parameter, such as $1. Numbers start at 1.</summary>
 internal sealed record Parameter(int Number) : Expression;
 
 /// <summary>A comparison with ANY or ALL items of an array.</summary>
@@ -9,7 +9,7 @@ internal sealed record Quantified(string Operator, Expression Value, Expression 
     public override IEnumerable<Expression> Parts => [Value, Array];
 }
 
-/// <summary>A part of an array. Both bounds are inclusive, and null stands for the array's own.</summary>
+/// <summary>An array slice. Both bounds are inclusive; a null bound means the start or end of the array.</summary>
 internal sealed record Slice(Expression Value, Expression? From, Expression? To) : Expression
 {
     public override IEnumerable<Expression> Parts => new[] { Value, From, To }.OfType<Expression>();
@@ -21,8 +21,10 @@ internal sealed record RowOf(IReadOnlyList<Expression> Items) : Expression
     public override IEnumerable<Expression> Parts => Items;
 }
 
-/// <summary>The rows that a window function sees.</summary>
-/// <param name="Frame">Null for all rows from the partition's first to the current row's last peer.</param>
+/// <summary>The OVER clause, which defines the rows that a window function sees.</summary>
+/// <param name="Frame">
+/// Null for the default frame: from the start of the partition to the last row that sorts equal to the current row.
+/// </param>
 internal sealed record Over(IReadOnlyList<Expression> PartitionBy, IReadOnlyList<Ordering> OrderBy, Frame? Frame)
 {
     public IEnumerable<Expression> Parts =>

@@ -3,7 +3,7 @@ namespace Milena.Sql.Parsing;
 /// <summary>A statement as it was written.</summary>
 internal abstract record Statement
 {
-    /// <summary>Its text, without the semicolon.</summary>
+    /// <summary>The statement's text, without the semicolon.</summary>
     public string Text { get; set; } = "";
 }
 
@@ -45,7 +45,7 @@ internal sealed record InsertValues(string Name, IReadOnlyList<string> Columns, 
 
 internal sealed record DropSource(string Name, bool IsTable, bool IfExists, bool DeletesTopic) : Statement
 {
-    /// <summary>Whether it is DROP MATERIALIZED VIEW, for which <see cref="IsTable"/> means nothing.</summary>
+    /// <summary>True for DROP MATERIALIZED VIEW, in which case <see cref="IsTable"/> is ignored.</summary>
     public bool IsView { get; init; }
 }
 
@@ -61,26 +61,28 @@ internal sealed record CreateConnector(
 
 internal sealed record DropConnector(string Name, bool IfExists) : Statement;
 
-/// <param name="Query">The first or only one of its queries.</param>
+/// <param name="Query">The statement's first SELECT. There are several only with a set operation such as UNION.</param>
 internal sealed record Select(Query Query) : Statement
 {
     /// <summary>The whole pull query; null for a push query.</summary>
     public QueryExpression? Expression { get; init; }
 
     /// <summary>
-    /// Null unless it is a push query for the view planner. Of <see cref="Query"/>, only EMIT and LIMIT count then.
+    /// Set only for a push query that the view planner runs. In that case, only the EMIT and LIMIT of
+    /// <see cref="Query"/> are used.
     /// </summary>
     public ViewQuery? View { get; init; }
 
-    /// <summary>Whether the client takes the types of the query's dialect, and not only those of records.</summary>
+    /// <summary>Whether the client accepts the dialect's own types, rather than only the column types of records.</summary>
     public bool HasExactTypes { get; init; }
 
-    /// <summary>In PostgreSQL's dialect, all that the statement reads by name, at any depth.</summary>
+    /// <summary>In PostgreSQL's dialect: every relation that the statement names, including those in subqueries.</summary>
     public IReadOnlyList<SourceReference> Relations { get; init; } = [];
 }
 
-/// <param name="Alias">Null where none was given.</param>
-/// <param name="Value">Null for all columns.</param>
+/// <param name="Alias">Null if the item has no alias.</param>
+/// <param name="Value">The selected expression; null for <c>*</c> and <c>source.*</c>.</param>
+/// <param name="IsAll">Whether the item is a star.</param>
 /// <param name="Of">
 /// If <paramref name="IsAll"/> is true, the source whose columns are selected. Null for all sources, or for all fields
 /// of <paramref name="Value"/>.
@@ -109,10 +111,10 @@ internal sealed record SourceReference(string Name, string? Alias)
 
     public bool IsLateral { get; init; }
 
-    /// <summary>Whether a last column numbers the rows of <see cref="Function"/>.</summary>
+    /// <summary>WITH ORDINALITY: whether an extra last column numbers the rows of <see cref="Function"/>.</summary>
     public bool WithOrdinality { get; init; }
 
-    /// <summary>Other names for the first columns.</summary>
+    /// <summary>Aliases that rename the leading columns, as in <c>AS t (a, b)</c>.</summary>
     public IReadOnlyList<string> ColumnAliases { get; init; } = [];
 
     /// <summary>Whether the SELECT has no FROM, and so reads one row without columns.</summary>
@@ -158,7 +160,7 @@ internal sealed record Query(
     /// <summary>Whether duplicate rows are removed.</summary>
     public bool IsDistinct { get; init; }
 
-    /// <summary>Of the rows that agree in these expressions, only the first is kept.</summary>
+    /// <summary>DISTINCT ON: among rows with equal values for these expressions, only the first is kept.</summary>
     public IReadOnlyList<Expression> DistinctOn { get; init; } = [];
 
     /// <summary>

@@ -117,7 +117,10 @@ internal static partial class StatementTexts
         return match.Success && match.Index == position ? match : null;
     }
 
-    /// <summary>Reserves the copies of a part of the result. A variable can be used any number of times.</summary>
+    /// <summary>
+    /// Reserves memory for the copies of a text that substitution makes. Called for each use of a variable, because
+    /// repeated uses can make the result much larger than the input.
+    /// </summary>
     private static void ReserveCopies(string part) => StatementBudget.Step(4 * Sizes.Of(part));
 
     /// <summary>
@@ -165,9 +168,11 @@ internal static partial class StatementTexts
     private static bool IsCommentStart(string text, int position) =>
         text.AsSpan(position) is ['-', '-', ..] or ['/', '*', ..];
 
+    /// <summary>Matches <c>${name}</c> and captures the name.</summary>
     [GeneratedRegex(@"\$\{([A-Za-z_][A-Za-z0-9_@]{0,255})\}")]
     private static partial Regex Variable();
 
+    /// <summary>Matches exactly one string literal, quoted name, word or number.</summary>
     [GeneratedRegex(
         @"^(?:'(?>[^']|'')*'|`(?>[^`]|``)+`|""(?>[^""]|"""")+""|[A-Za-z_][A-Za-z0-9_@]*|-?[0-9]+(?:\.[0-9]*)?(?:[eE][+-]?[0-9]+)?)\z")]
     private static partial Regex SingleToken();

@@ -2,11 +2,13 @@ namespace Milena.Sql.Parsing;
 
 internal enum TokenKind
 {
-    /// <summary>Folded to upper case.</summary>
+    /// <summary>A keyword or unquoted name, converted to upper case.</summary>
     Word,
 
-    /// <summary>In quotes or back-ticks: as it was written.</summary>
+    /// <summary>A name in double quotes or back-ticks, with its case preserved.</summary>
     QuotedName,
+
+    /// <summary>A string literal.</summary>
     Text,
     Integer,
 
@@ -17,13 +19,13 @@ internal enum TokenKind
     Double,
     Symbol,
 
-    /// <summary>Such as $1. The text is the number.</summary>
+    /// <summary>A positional parameter such as $1. The token's text is the number.</summary>
     Parameter,
     End,
 }
 
-/// <param name="Text">Without quotes.</param>
-/// <param name="Start">Where it stands in the statements' text.</param>
+/// <param name="Text">The token's text, without enclosing quotes.</param>
+/// <param name="Start">The index of the token's first character in the SQL text.</param>
 internal readonly record struct Token(TokenKind Kind, string Text, int Start, int End)
 {
     public bool Is(string text) => Kind is TokenKind.Word or TokenKind.Symbol && Text == text;

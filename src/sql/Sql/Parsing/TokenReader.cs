@@ -61,7 +61,7 @@ internal abstract class TokenReader(string text, List<Token> tokens)
         }
     }
 
-    /// <summary>The error at the current token.</summary>
+    /// <summary>Creates a syntax error at the current token.</summary>
     protected abstract SqlException Wrong(string problem);
 
     protected List<T> ReadSeparated<T>(Func<T> read, string separator = ",")

@@ -1,9 +1,10 @@
 namespace Milena.Sql.Parsing;
 
-/// <summary>The SQL of other databases that Milena lacks, and what to write instead.</summary>
+/// <summary>Recognizes SQL of other databases that Milena does not support, and suggests alternatives.</summary>
 /// <remarks>
-/// The parser asks only after a statement has failed, so no word here is reserved. Advice ends with an example that
-/// runs on the stream <c>orders (id, customer, amount, ts, tags, doc)</c> and the table <c>customers (name, city)</c>.
+/// The parser consults this class only after a statement has failed, so the words listed here do not become reserved.
+/// Each suggestion ends with an example that runs on the stream <c>orders (id, customer, amount, ts, tags, doc)</c> and
+/// the table <c>customers (name, city)</c>.
 /// </remarks>
 internal static class UnsupportedSql
 {
@@ -19,7 +20,7 @@ internal static class UnsupportedSql
     private const string NowExample = "FROM_UNIXTIME(UNIX_TIMESTAMP())";
     private const string SubtotalsExample = TotalsExample + " UNION ALL SELECT 'all', SUM(amount) FROM orders";
 
-    /// <summary>The first construct that matches wins.</summary>
+    /// <summary>The first construct that matches wins. See <see cref="Construct"/> for the pattern syntax.</summary>
     private static readonly Construct[] Constructs =
     [
         new("OVER", ["ROW_NUMBER|RANK|DENSE_RANK ( ) OVER *", "QUALIFY *"],
@@ -71,7 +72,7 @@ internal static class UnsupportedSql
         new("DELETE or TRUNCATE", ["DELETE FROM", "TRUNCATE _|TABLE"], "Records stay as they were written. Copy the rows that you need.", DerivedStreamExample),
     ];
 
-    /// <summary>Functions, and the values that other databases write without parentheses.</summary>
+    /// <summary>Advice by function name, including functions without parentheses such as CURRENT_DATE.</summary>
     private static readonly Dictionary<string, string> Functions = IndexAdviceByName(
         ("LOWER", "", "LCASE(customer)"),
         ("UPPER", "", "UCASE(customer)"),
@@ -135,9 +136,9 @@ internal static class UnsupportedSql
     public static SqlException CreateOrderWithoutLimitError() =>
         new($"In a query without an end, ORDER BY needs LIMIT.{ForEndlessQuery("ORDER BY")}");
 
-    /// <summary>Finds the construct that a statement has failed in.</summary>
-    /// <param name="failed">The index of the token that the parser could not take.</param>
-    /// <returns>Null if the statement has another mistake.</returns>
+    /// <summary>Returns an error message for the unsupported construct at which parsing failed.</summary>
+    /// <param name="failed">The index of the token that the parser rejected.</param>
+    /// <returns>Null if the token is not part of a known construct.</returns>
     public static string? ExplainFailureAt(IReadOnlyList<Token> tokens, int failed)
     {
         foreach (var construct in Constructs)
@@ -245,8 +246,8 @@ internal static class UnsupportedSql
     };
 
     /// <param name="Patterns">
-    /// Tokens with spaces between them, one of which the parser fails at. <c>|</c> separates choices, <c>*</c> is any
-    /// token, <c>_</c> a name, <c>'</c> a text and <c>0</c> a whole number.
+    /// Space-separated token sequences. A pattern applies if the parser fails at one of its tokens. <c>|</c> separates
+    /// alternatives; <c>*</c> matches any token, <c>_</c> a name, <c>'</c> a string literal and <c>0</c> an integer.
     /// </param>
     private sealed record Construct(string Name, string[] Patterns, string Hint, string Example);
 }

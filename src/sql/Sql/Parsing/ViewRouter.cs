@@ -7,12 +7,13 @@ using Milena.TextFiles;
 namespace Milena.Sql.Parsing;
 
 /// <summary>
-/// Reads the statements that <see cref="Parser"/> refuses because they have syntax for the view planner.
+/// Parses statements, with a fallback for those that <see cref="Parser"/> rejects because they use syntax that only
+/// the view planner supports.
 /// </summary>
 /// <remarks>
-/// The query of CREATE TABLE, CREATE STREAM and EMIT CHANGES is in ksqlDB's dialect if the parser of pull queries reads
-/// it, and otherwise in PostgreSQL's. A text that <see cref="Parser"/> accepts never comes here, so those statements
-/// keep their meaning.
+/// The query of a CREATE TABLE, CREATE STREAM or EMIT CHANGES statement is treated as ksqlDB's dialect if it parses as a
+/// pull query, and as PostgreSQL's dialect otherwise. Statements that <see cref="Parser"/> accepts never reach the
+/// fallback, so their meaning is unaffected. The "head" of a CREATE statement is its text up to and including AS.
 /// </remarks>
 /// <param name="postgres">Null if only ksqlDB's dialect is available.</param>
 internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> types, IPostgresViews? postgres)
@@ -43,7 +44,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
             if (ReadViewStatement(part, partError!) is not { } viewStatement)
             {
-                // The first error has the position in the whole text.
+                // Prefer the original error, whose position refers to the whole text, unless that error was caused by
+                // an earlier, valid view statement.
                 throw hasViews ? partError! : error!;
             }
 
@@ -59,15 +61,15 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         return statements;
     }
 
-    /// <summary>The same statement for the view planner.</summary>
-    /// <exception cref="SqlException">It has OR REPLACE.</exception>
+    /// <summary>Converts a CREATE … AS statement into the equivalent statement for the view planner.</summary>
+    /// <exception cref="SqlException">The statement has OR REPLACE.</exception>
     public static CreateView ToViewStatement(CreateAs create)
     {
         var (query, _) = ExtractQuery(create.Text, FindEndOfHead(create.Text));
         return BuildCreateView(create, new ViewQuery(query.Trim(), IsPostgres: false), create.Text);
     }
 
-    /// <summary>The same push query for the view planner.</summary>
+    /// <summary>Converts a push query into the equivalent query for the view planner.</summary>
     public static Select Convert(Select push)
     {
         if (push.View is not null)
@@ -92,7 +94,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         return new CreateView(head.Name, head.IsTable, head.IfNotExists, head.Properties, query) { Text = text };
     }
 
-    /// <returns>The position behind the AS of a CREATE; 0 if there is none.</returns>
+    /// <returns>The position after the AS of a CREATE statement; 0 if there is no AS.</returns>
     private static int FindEndOfHead(string text)
     {
         var depth = 0;
@@ -116,7 +118,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     }
 
     /// <summary>
-    /// The query between a statement's head and its EMIT. Blanks replace the head, so that errors have their positions.
+    /// Returns the query between a statement's head and its EMIT clause. The head is replaced with spaces rather than
+    /// removed, so that error positions still refer to the original text.
     /// </summary>
     private static (string Query, Match Emit) ExtractQuery(string text, int start)
     {
@@ -220,7 +223,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         var query = pullQuery ?? ReadPostgres(text, pullError);
         if (query is null)
         {
-            // The first error may only say that a persistent query has no such clause, and hide the mistake behind it.
+            // The original error may only say that persistent queries lack some clause, which would hide the real
+            // mistake later in the query. Report the pull query parser's error instead.
             if (error.State == SqlError.FeatureNotSupported && pullError is not null)
             {
                 throw pullError;
@@ -237,7 +241,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         var hasLimit = query.Limit is not null || query.LimitValue is not null;
         if (hasLimit && query.OrderBy.Count == 0)
         {
-            // The first error is about that LIMIT, unless the parser has stopped at a token before it.
+            // An original error without a position already complains about this LIMIT. One with a position means that
+            // the parser stopped at an earlier token.
             if (error.Position is not null)
             {
                 throw new SqlException("A query that has no end takes no LIMIT without ORDER BY.");
@@ -269,7 +274,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
         var isParenthesized = branch is { Nested.Branches.Count: 1 };
         var lacksFrom = branch is { Select.From.IsNone: true };
-        // PostgreSQL's dialect takes EMIT without CHANGES for an alias.
+        // PostgreSQL's dialect parses EMIT without CHANGES as a table alias.
         var hasIncompleteEmit = branch is { Select.From.Alias: "emit" };
         return isParenthesized || lacksFrom || hasIncompleteEmit;
     }
@@ -282,8 +287,8 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             return null;
         }
 
-        // A reserved word or a large number alone is a mistake in ksqlDB's dialect, and no reason to give the query
-        // other rules.
+        // A misused reserved word or an oversized number is a user error in ksqlDB's dialect. On its own, it must not
+        // switch the query to PostgreSQL's semantics.
         var isInvalidToken = error.State is SqlError.ReservedName or SqlError.NumericValueOutOfRange;
         if (isInvalidToken && !UnsupportedSql.ContainsConstruct(Lexer.Read(text)))
         {
@@ -296,6 +301,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         }
         catch (SqlException e) when (e.State != SqlError.OutOfMemory)
         {
+            // Report PostgreSQL's error if its parser got further, or if the query is clearly in that dialect.
             if (e.Position > error.Position || OnlyPostgres().IsMatch(text))
             {
                 throw new SqlException($"{e.Message}.{IPostgresViews.Hint}", e)
@@ -309,17 +315,20 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         }
     }
 
+    /// <summary>Classifies a statement by its first keywords. The group "start" marks where it begins.</summary>
     [GeneratedRegex(
         @"^\s*(?<start>)(?:(?<explain>EXPLAIN)\b(?!\s*EXPLAIN)|(?<view>(?:CREATE(?:\s+OR\s+REPLACE)?|DROP|REFRESH|ALTER)\s+MATERIALIZED\b)"
             + @"|(?<create>CREATE\b)|(?<select>SELECT\b|WITH\b|\())?",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Start();
 
+    /// <summary>Matches a trailing EMIT CHANGES or EMIT FINAL, with an optional LIMIT.</summary>
     [GeneratedRegex(
         @"\bEMIT\s+(?:CHANGES|(?<final>FINAL))(?:\s+LIMIT\s+(?<limit>[0-9]{1,9}))?\z",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Emit();
 
+    /// <summary>Matches a call followed by OVER or FILTER, which only PostgreSQL's dialect supports.</summary>
     [GeneratedRegex(@"\)\s*(?:OVER|FILTER)\s*\(", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex OnlyPostgres();
 }

@@ -1,11 +1,11 @@
 namespace Milena.Sql.Parsing;
 
 /// <summary>
-/// A query for the view planner, with all that its meaning depends on. It is saved as it is, and parsed whenever it is
-/// planned.
+/// The text of a query for the view planner, with the settings that affect its meaning. The text is persisted
+/// unchanged, and is parsed again each time the query is planned.
 /// </summary>
-/// <param name="Text">Without EMIT CHANGES.</param>
-/// <param name="IsPostgres">Whether it is in PostgreSQL's dialect, and not in ksqlDB's.</param>
+/// <param name="Text">The query's text, without EMIT CHANGES.</param>
+/// <param name="IsPostgres">True for PostgreSQL's dialect, false for ksqlDB's.</param>
 internal sealed record ViewQuery(string Text, bool IsPostgres)
 {
     public string TimeZone { get; init; } = "UTC";
@@ -16,16 +16,16 @@ internal sealed record ViewQuery(string Text, bool IsPostgres)
 /// <summary>
 /// CREATE MATERIALIZED VIEW, or CREATE TABLE or STREAM with a query that ksqlDB's planner does not take.
 /// </summary>
-/// <param name="IsTable">Null for a materialized view, which is whatever its query gives.</param>
+/// <param name="IsTable">Null for a materialized view, whose query determines whether it is a table or a stream.</param>
 internal sealed record CreateView(
     string Name, bool? IsTable, bool IfNotExists, IReadOnlyDictionary<string, object?> Properties, ViewQuery Query)
     : Statement
 {
     public bool IsMaterializedView => IsTable is null;
 
-    /// <summary>Other names for the first columns, as the query's dialect has them.</summary>
+    /// <summary>Names that override those of the leading result columns, spelled as in the query's dialect.</summary>
     public IReadOnlyList<string> Columns { get; init; } = [];
 }
 
-/// <summary>Waits until a view has processed the records that exist.</summary>
+/// <summary>REFRESH MATERIALIZED VIEW, which waits until the view has processed all existing source records.</summary>
 internal sealed record RefreshView(string Name) : Statement;

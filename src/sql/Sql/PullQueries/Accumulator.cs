@@ -11,17 +11,17 @@ internal abstract class Accumulator
     public virtual bool IsAssociative => false;
 
     /// <param name="arguments">The caller reuses the array.</param>
-    /// <param name="held">Accounts for the memory that the state retains.</param>
-    public abstract void Add(object?[] arguments, Run.Holding held);
+    /// <param name="reservation">Accounts for the memory that the state retains.</param>
+    public abstract void Add(object?[] arguments, Run.Holding reservation);
 
     /// <summary>Adds several rows to a count, sum or average of exact numbers.</summary>
     /// <param name="sum">The unscaled sum of their values. For a count, each row has the value 1.</param>
     /// <param name="scale">The scale of a decimal sum.</param>
-    /// <param name="count">How many rows there are; at least one. None has a null argument.</param>
+    /// <param name="count">The number of rows, at least one. Rows with a null argument are not included.</param>
     public virtual void AddSum(Int128 sum, int scale, long count) =>
         throw new NotSupportedException($"{GetType().Name} is no sum.");
 
-    /// <summary>Adds the state of rows that come after its own.</summary>
+    /// <summary>Merges in another accumulator, whose rows come after this accumulator's rows.</summary>
     public abstract void Merge(Accumulator later);
 
     /// <summary>The result so far. Rows may be added afterwards.</summary>
@@ -51,7 +51,7 @@ internal sealed class CountAccumulator : Accumulator
 }
 
 /// <summary>Adds whole numbers without overflow.</summary>
-/// <param name="finish">Gets the sum and the number of values, if there is one.</param>
+/// <param name="finish">Computes the result from the sum and the count. Not called if there are no values.</param>
 internal sealed class IntegerSum(Func<Int128, long, object?> finish) : Accumulator
 {
     private Int128 _sum;
@@ -87,7 +87,8 @@ internal sealed class IntegerSum(Func<Int128, long, object?> finish) : Accumulat
 /// <summary>Combines the values that are not null into one.</summary>
 /// <param name="combine">Must be associative.</param>
 /// <param name="finish">
-/// Gets the combination and the number of values, if there is one; null to return the combination.
+/// Computes the result from the combined value and the count. Not called if there are no values. If null, the combined
+/// value is the result.
 /// </param>
 internal sealed class FoldAccumulator(Func<object, object, object> combine, Func<object, long, object?>? finish = null)
     : Accumulator
@@ -156,7 +157,7 @@ internal sealed class ListAccumulator(bool isDistinct, Func<IReadOnlyCollection<
     public override object? Result() => finish((IReadOnlyCollection<object?[]>)_rows);
 }
 
-/// <summary>Runs an aggregate function of ksqlDB's dialect, or of a user.</summary>
+/// <summary>Adapts a ksqlDB or user-defined aggregate function to an accumulator.</summary>
 internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
 {
     private object? _state = aggregate.Initial;
@@ -171,7 +172,7 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
         }
         catch (ArithmeticException e)
         {
-            // The values are at fault, as when a sum of decimals exceeds its type, so the client must get the message.
+            // The data caused the error, for example a decimal sum that overflows its type, so report it to the client.
             throw new SqlException(e.Message, e);
         }
 
@@ -187,7 +188,7 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
         }
     }
 
-    /// <remarks>These sums wrap around.</remarks>
+    /// <remarks>ksqlDB's integer sums wrap around on overflow, so the narrowing casts are intended.</remarks>
     public override void AddSum(Int128 sum, int scale, long count)
     {
         var partialState = _state is int ? (object)(int)sum : (long)sum;

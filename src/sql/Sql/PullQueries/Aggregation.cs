@@ -6,6 +6,7 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>A compiled call of an aggregate function.</summary>
+/// <param name="Begin">Creates an empty accumulator.</param>
 internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Accumulator> Begin)
 {
     /// <summary>Whether the states of several readers can be merged without a change in the result.</summary>
@@ -36,12 +37,12 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         return aggregation with { Filter = filter };
     }
 
-    /// <param name="arguments">Space for the values of <see cref="Arguments"/>.</param>
-    public void Add(Accumulator state, object?[] row, object?[] arguments, Run.Holding held)
+    /// <param name="arguments">A reusable buffer for the values of <see cref="Arguments"/>.</param>
+    public void Add(Accumulator state, object?[] row, object?[] arguments, Run.Holding reservation)
     {
         if (Planner.IsSatisfied(Filter, row))
         {
-            state.Add(Parts.EvaluateAll(Arguments, row, arguments), held);
+            state.Add(Parts.EvaluateAll(Arguments, row, arguments), reservation);
         }
     }
 
@@ -54,13 +55,14 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var aggregate = functions.FindAggregate(call, arguments);
 
-        // Other functions depend on the order of all rows, or merge only as exactly as session windows need.
+        // Only these functions can be merged across readers. The others depend on the order of all rows, or have a
+        // merge that is only accurate enough for session windows.
         var hasIntegerResult = aggregate.Result == SqlType.Integer || aggregate.Result == SqlType.Bigint;
-        var merges = hasIntegerResult && call.Name is "COUNT" or "SUM" or "MIN" or "MAX";
-        return new Aggregation(aggregate.Result, arguments, () => new StreamAggregate(aggregate)) { Merges = merges };
+        var canMerge = hasIntegerResult && call.Name is "COUNT" or "SUM" or "MIN" or "MAX";
+        return new Aggregation(aggregate.Result, arguments, () => new StreamAggregate(aggregate)) { Merges = canMerge };
     }
 
-    /// <summary>For DISTINCT and ORDER BY: keeps the arguments, and gives them to the function at the end.</summary>
+    /// <summary>For DISTINCT and ORDER BY: buffers all rows' arguments, and aggregates them at the end.</summary>
     private Aggregation WithBufferedArguments(Call call, Scope scope, FunctionCatalog functions, Run run)
     {
         var compiler = functions.CreateCompiler(scope);

@@ -6,26 +6,27 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// Identifies the contents of a partition. While it stays the same, an offset never gets another record.
+/// Identifies a version of a partition's log. Within one version, the record at an offset is never replaced.
 /// </summary>
-/// <param name="LeaderEpoch">A new leader may have truncated the log.</param>
-/// <param name="BlockLength">How many offsets a block has.</param>
+/// <param name="LeaderEpoch">Part of the version, because a new leader may have truncated the log.</param>
+/// <param name="BlockLength">The number of offsets per block.</param>
 internal readonly record struct LogVersion(Guid TopicId, int LeaderEpoch, int BlockLength);
 
 /// <summary>A column of whole numbers or times that a query compares with constants.</summary>
-/// <param name="IsOfRecord">Whether a row has the column before its value is decoded.</param>
+/// <param name="IsOfRecord">Whether the column is available without decoding the record's value.</param>
 /// <param name="MayMatch">
 /// Gets the smallest and the largest value of some rows, and returns false if none of them satisfies the query.
 /// </param>
 internal sealed record BoundedColumn(int Index, bool IsOfRecord, Func<long, long, bool> MayMatch);
 
 /// <summary>
-/// Lets one read of a stream skip blocks of offsets by the smallest and largest values that earlier reads have found in
-/// them. So a query about the last day of a column reads the whole history only once.
+/// A min/max index over fixed-size blocks of offsets. Reads of a stream record each block's smallest and largest column
+/// values, and later reads skip the blocks that cannot match. For example, a query that filters a time column to the
+/// last day scans the whole history only the first time.
 /// </summary>
 /// <remarks>
-/// Compaction and retention only remove records, so a summary stays true. Summaries live as long as their stream's
-/// definition.
+/// Compaction and retention only remove records, so a summary remains valid. Summaries are kept as long as the stream's
+/// <see cref="Source"/> object is alive.
 /// </remarks>
 internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn> columns)
 {
@@ -37,7 +38,7 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     private readonly Dictionary<int, PartitionSummaries> _partitions = [];
 
     /// <summary>
-    /// Leaves out the blocks that have no matching row. The spans that remain are cut only at the ends of blocks.
+    /// Removes the blocks that cannot contain a matching row from a span. The span is split only at block boundaries.
     /// </summary>
     /// <remarks>Must be called for all partitions before their records are read.</remarks>
     public List<OffsetSpan> PruneBlocks(OffsetSpan span, LogVersion version)
@@ -74,44 +75,44 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     public Learner CreateLearner() => new(columns, _partitions);
 
     /// <summary>
-    /// Summarizes the blocks that a reader reads whole: those between the first and the last that it sees of a
-    /// partition.
+    /// Builds summaries from the rows that one reader reads. The first and last block that the reader sees in a
+    /// partition may be incomplete, so only the blocks between them are summarized.
     /// </summary>
     public sealed class Learner(IReadOnlyList<BoundedColumn> columns, Dictionary<int, PartitionSummaries> partitions)
     {
         private readonly Dictionary<int, OpenBlock> _openBlocks = [];
 
-        /// <param name="isDecoded">False if the row has only the columns of the record itself.</param>
+        /// <param name="isDecoded">False if the record's value was not decoded, so that its columns are missing.</param>
         public void ObserveRow(in StoredRecord record, object?[] row, bool isDecoded)
         {
-            if (!_openBlocks.TryGetValue(record.Partition, out var open) || record.Offset >= open.EndOffset)
+            if (!_openBlocks.TryGetValue(record.Partition, out var openBlock) || record.Offset >= openBlock.EndOffset)
             {
                 if (!partitions.TryGetValue(record.Partition, out var summaries))
                 {
                     return;
                 }
 
-                if (open is { IsFirst: false })
+                if (openBlock is { IsFirst: false })
                 {
-                    PublishSummary(open, summaries);
+                    PublishSummary(openBlock, summaries);
                 }
 
                 var blockLength = summaries.Version.BlockLength;
                 var block = record.Offset / blockLength;
-                open = new OpenBlock(block, EndOffset: (block + 1) * blockLength, IsFirst: open is null)
+                openBlock = new OpenBlock(block, EndOffset: (block + 1) * blockLength, IsFirst: openBlock is null)
                 {
                     Values = [.. columns.Select(_ => (long.MaxValue, long.MinValue))],
                 };
-                _openBlocks[record.Partition] = open;
+                _openBlocks[record.Partition] = openBlock;
             }
 
-            open.IsDecoded &= isDecoded;
-            for (var i = 0; i < open.Values.Length; i++)
+            openBlock.IsDecoded &= isDecoded;
+            for (var i = 0; i < openBlock.Values.Length; i++)
             {
                 if (row[columns[i].Index] is { } value)
                 {
                     var number = value is int integer ? integer : (long)value;
-                    open.Values[i] = (Math.Min(open.Values[i].Min, number), Math.Max(open.Values[i].Max, number));
+                    openBlock.Values[i] = (Math.Min(openBlock.Values[i].Min, number), Math.Max(openBlock.Values[i].Max, number));
                 }
             }
         }

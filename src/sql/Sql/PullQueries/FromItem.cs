@@ -6,23 +6,23 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// A part of FROM: a source, or a join of such parts. Conditions are handed down to the smallest part that has their
-/// columns.
+/// A node of the FROM tree: a source, or a join of other nodes. Each condition is pushed down to the smallest node that
+/// has all of the condition's columns.
 /// </summary>
 internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selectable)
 {
-    /// <summary>Its columns. The rows of <see cref="Filter"/> may have them in another order.</summary>
+    /// <summary>The node's columns. The rows returned by <see cref="Filter"/> may order them differently.</summary>
     public Scope Scope => scope;
 
     public IReadOnlyList<ScopeColumn> Selectable => selectable;
 
-    /// <summary>The columns of the sources before it that it needs; null if it needs none.</summary>
+    /// <summary>For LATERAL: the columns of preceding sources that this node reads; null if it reads none.</summary>
     public OuterColumns? Lateral { get; init; }
 
     /// <summary>The rows that satisfy the conditions. Called once.</summary>
     public abstract Relation Filter(IReadOnlyList<Expression> conditions);
 
-    /// <summary>Whether a condition names a column, and only columns of this part.</summary>
+    /// <summary>Whether a condition references at least one column, and only columns of this node.</summary>
     public bool CanEvaluate(Expression condition) =>
         Names.GetColumnReferences(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.HasColumn);
 
@@ -35,7 +35,7 @@ internal abstract class FromNode(Scope scope, IReadOnlyList<ScopeColumn> selecta
 internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run)
     : FromNode(rows.Scope, rows.Selectable)
 {
-    /// <summary>Set for a stream or table whose columns have their own names.</summary>
+    /// <summary>The stream or table to push conditions down to; null for other items, or if columns are renamed.</summary>
     public SourceRows? Source { get; init; }
 
     /// <summary>Set if the rows are read repeatedly.</summary>
@@ -47,7 +47,8 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
         Source?.PushDownConditions(conditions);
         var input = rows;
 
-        // The first equality gets an index. One with a value of the outer query narrows more than one with a constant.
+        // Only the first usable equality is served by an index. Correlated equalities, which compare with a value of
+        // the outer query, go first because they are more selective than comparisons with a constant.
         var correlatedFirst = conditions.OrderBy(condition => !IsCorrelated(condition));
         var supportsLookups = Shared is not null || rows.Narrow is not null;
         foreach (var condition in correlatedFirst)
@@ -57,12 +58,12 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
                 continue;
             }
 
-            var (expression, value, wanted) = equality;
+            var (expression, rowValue, lookupValue) = equality;
             if (expression is ColumnReference column
-                && wanted.IsConstant
-                && value.Type == rows.Scope.TryFind(column)?.Type)
+                && lookupValue.IsConstant
+                && rowValue.Type == rows.Scope.TryFind(column)?.Type)
             {
-                rows.Narrow?.Invoke(column.Name, () => wanted.Evaluate([]));
+                rows.Narrow?.Invoke(column.Name, () => lookupValue.Evaluate([]));
             }
 
             var hasIndex = !ReferenceEquals(input, rows);
@@ -71,9 +72,9 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
                 continue;
             }
 
-            if (!functions.Dialect.Rules.MarksConstants || wanted.IsConstant || IsCorrelated(condition))
+            if (!functions.Dialect.Rules.MarksConstants || lookupValue.IsConstant || IsCorrelated(condition))
             {
-                input = Shared.CreateLookup(rows, value, wanted);
+                input = Shared.CreateLookup(rows, rowValue, lookupValue);
             }
         }
 
@@ -94,19 +95,19 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
 
         var compiler = functions.CreateCompiler(rows.Scope);
         var isRowValueOnLeft = Names.GetColumnReferences(equal.Left).Count > 0;
-        var value = isRowValueOnLeft ? equal.Left : equal.Right;
-        var wanted = isRowValueOnLeft ? equal.Right : equal.Left;
-        if (Names.GetColumnReferences(wanted).Count > 0 || IsCorrelated(value))
+        var rowValue = isRowValueOnLeft ? equal.Left : equal.Right;
+        var lookupValue = isRowValueOnLeft ? equal.Right : equal.Left;
+        if (Names.GetColumnReferences(lookupValue).Count > 0 || IsCorrelated(rowValue))
         {
             return null;
         }
 
-        if (functions.Dialect.AsHashKeys(compiler.Compile(value), compiler.Compile(wanted)) is not { } keys)
+        if (functions.Dialect.AsHashKeys(compiler.Compile(rowValue), compiler.Compile(lookupValue)) is not { } keys)
         {
             return null;
         }
 
-        var (valueKey, wantedKey) = keys;
-        return (value, valueKey, wantedKey);
+        var (valueKey, lookupKey) = keys;
+        return (rowValue, valueKey, lookupKey);
     }
 }

@@ -77,8 +77,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
     }
 
     /// <summary>
-    /// The parts of a condition. Their columns are named with their sources, so that they mean the same in any part of
-    /// FROM.
+    /// Splits a condition at its ANDs. Column references are qualified with their source, so that each conjunct keeps
+    /// its meaning when it is pushed down to a part of FROM.
     /// </summary>
     private List<Expression> ResolveConditions(Expression? condition, Scope scope, string clause)
     {
@@ -102,7 +102,7 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
         var left = PlanItem(first, new Scope([]));
         foreach (var join in joins)
         {
-            // Each join has its own lists of all columns so far.
+            // Each join copies the list of all preceding columns, so reserve memory for that copy.
             StatementBudget.Step(Sizes.Entry * beforeComma.Append(left).Sum(node => (long)node.Scope.Columns.Count));
             var right = PlanItem(
                 join.Source, new Scope([.. beforeComma.Append(left).SelectMany(node => node.Scope.Columns)]));
@@ -142,8 +142,8 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
 
     private string GenerateSourceName() => string.Create(CultureInfo.InvariantCulture, $"$F{_generatedNameCount++}");
 
-    /// <param name="before">The columns of the sources before it.</param>
-    private FromNode PlanItem(SourceReference reference, Scope before)
+    /// <param name="precedingColumns">The columns of the sources that precede this item in FROM.</param>
+    private FromNode PlanItem(SourceReference reference, Scope precedingColumns)
     {
         if (reference.Joined is { } joined)
         {
@@ -171,9 +171,9 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
         OuterColumns? lateral = null;
         var itemScope = enclosing;
         var canUseEarlierSources = reference.IsLateral || reference.Function is not null;
-        if (canUseEarlierSources && before.Columns.Count > 0)
+        if (canUseEarlierSources && precedingColumns.Columns.Count > 0)
         {
-            lateral = new OuterColumns(before, enclosing.Outer);
+            lateral = new OuterColumns(precedingColumns, enclosing.Outer);
             itemScope = enclosing with { Outer = lateral };
         }
 
@@ -195,11 +195,12 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
         };
     }
 
-    /// <summary>A join in parentheses with a name of its own counts as a subquery.</summary>
+    /// <summary>Plans a parenthesized join that has an alias as a subquery.</summary>
     private FromNode PlanAliasedJoin(SourceReference reference, JoinedSources joined)
     {
         var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
-        var query = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
+        var branch = new QueryBranch(SetOperator.UnionAll, select, Nested: null);
+        var query = new QueryExpression(With: [], [branch], OrderBy: [], Limit: null, Offset: null);
         return PlanItem(reference with { Joined = null, Query = query }, new Scope([]));
     }
 

@@ -4,10 +4,10 @@ using Groups = System.Collections.Generic.Dictionary<object?[], Milena.Sql.PullQ
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The aggregation of an input that has batches.</summary>
+/// <summary>Vectorized aggregation, for inputs that can be read as column batches.</summary>
 internal sealed partial class HashAggregation
 {
-    /// <summary>Each key and argument takes a buffer. With more of them, rows are aggregated.</summary>
+    /// <summary>Each key and argument needs a vector buffer. Above this count, aggregation runs row by row.</summary>
     private const int MaxVectors = 64;
 
     /// <summary>The vectorized keys and calls. The value is null if the aggregation has to work row by row.</summary>
@@ -104,6 +104,7 @@ internal sealed partial class HashAggregation
             return states;
         }
 
+        // Aggregates column batches directly. Rows of batches that cannot be vectorized go to the row-by-row path.
         async IAsyncEnumerable<object?[]> AggregateBatchesAndYieldRestAsync()
         {
             await foreach (var batch in batches)

@@ -25,7 +25,8 @@ internal sealed partial class HashAggregation
     private readonly Aggregation[] _calls;
 
     /// <summary>
-    /// For each grouping set, whether it has each of the grouping expressions; null without such sets.
+    /// Indexed by grouping set, then by grouping expression: whether the set contains the expression. Null if the query
+    /// has no grouping sets.
     /// </summary>
     private readonly bool[][]? _groupingSets;
 
@@ -60,6 +61,7 @@ internal sealed partial class HashAggregation
         _calls = [.. calls.Select(call => Aggregation.Of(call, input.Scope, functions, run))];
         _vectors = new(() => CompileVectors(groups, calls));
         var setOrWindowColumn = _supportsGroupingSets ? "$SET" : "WINDOWSTART";
+        // $G columns hold the grouping values, and $A columns hold the results of the aggregate calls.
         IReadOnlyList<ScopeColumn> columns =
         [
             .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
@@ -130,7 +132,7 @@ internal sealed partial class HashAggregation
         }
     }
 
-    /// <summary>GROUPING(…): a bit for each argument, which is set if the group's grouping set lacks it.</summary>
+    /// <summary>GROUPING(…): one bit per argument, set if the argument is not in the row's grouping set.</summary>
     private Computed PlanGroupingCall(Call call)
     {
         var groups = call.Arguments.Select(argument => _groupTexts.IndexOf(_input.Scope.GetCanonicalText(argument)))

@@ -4,14 +4,14 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>The join of a streamed side that has batches.</summary>
+/// <summary>The vectorized join, for a probe side that can be read as column batches.</summary>
 internal sealed partial class HashJoin
 {
     private readonly List<(Expression Left, Expression Right)> _keys = [];
     private readonly List<Expression> _residualExpressions = [];
-    private (VectorFunction[] Left, VectorFunction[] Right, VectorFunction[] Others)? _vectors;
+    private (VectorFunction[] Left, VectorFunction[] Right, VectorFunction[] Residuals)? _vectors;
 
-    /// <summary>Whether the keys are equal exactly if their codes are, without the casts of the dialect.</summary>
+    /// <summary>Whether the join keys can be compared by their encoded values, without the dialect's casts.</summary>
     private bool CanCompareKeysWithoutCasts() => _keys.Count > 0 && _keys.TrueForAll(key =>
     {
         var left = _functions.CreateCompiler(_left.Scope).Compile(key.Left).Type;
@@ -23,10 +23,10 @@ internal sealed partial class HashJoin
     private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(
         bool keepsPartitions, CancellationToken cancellation)
     {
-        var holdsLeft = await ShouldHoldLeftAsync();
-        var buildSide = holdsLeft ? _left : _right;
-        var probeSide = holdsLeft ? _right : _left;
-        if (probeSide.Batches is null || !CanJoinBatches(holdsLeft))
+        var isLeftBuildSide = await ShouldHoldLeftAsync();
+        var buildSide = isLeftBuildSide ? _left : _right;
+        var probeSide = isLeftBuildSide ? _right : _left;
+        if (probeSide.Batches is null || !CanJoinBatches(isLeftBuildSide))
         {
             return RowBatch.Of(await SplitAsync(keepsPartitions, cancellation));
         }
@@ -35,32 +35,32 @@ internal sealed partial class HashJoin
             [.. _keys.Select(key => key.Left).Select(new VectorCompiler(_left.Scope, _functions).Compile)],
             [.. _keys.Select(key => key.Right).Select(new VectorCompiler(_right.Scope, _functions).Compile)],
             [.. _residualExpressions.Select(new VectorCompiler(Rows.Scope, _functions).Compile)]);
-        var (leftKeys, rightKeys, others) = _vectors.Value;
-        var buildKeys = holdsLeft ? leftKeys : rightKeys;
-        var probeKeys = holdsLeft ? rightKeys : leftKeys;
+        var (leftKeys, rightKeys, residualVectors) = _vectors.Value;
+        var buildKeys = isLeftBuildSide ? leftKeys : rightKeys;
+        var probeKeys = isLeftBuildSide ? rightKeys : leftKeys;
 
-        var owner = new HeldSide(holdsLeft, _run.Hold());
+        var memoryOwner = new HeldSide(isLeftBuildSide, _run.Hold());
         var splitBuildSide = buildSide.Batches
             ?? (async (byPartition, token) => RowBatch.Of(await buildSide.SplitAsync(byPartition, token)));
         var pieces =
-            await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, owner.Held, _run), _run);
+            await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, memoryOwner.Held, _run), _run);
         var table = new JoinTable(
-            [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, owner.Held, _run);
-        var buildRows = new Lazy<HeldSide>(() => ConvertToRows(table, owner));
+            [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, memoryOwner.Held, _run);
+        var buildRows = new Lazy<HeldSide>(() => ConvertToRows(table, memoryOwner));
         if (!table.IsIndexed)
         {
-            // Convert at once: keys that fail must be reported even if no row is streamed.
+            // Convert eagerly, because errors in evaluating build keys must be reported even if the probe side is empty.
             _ = buildRows.Value;
         }
 
         var parts = await probeSide.Batches(keepsPartitions, cancellation);
-        owner.Readers = parts.Count;
+        memoryOwner.Readers = parts.Count;
         return [.. parts.Select(part => JoinBatchesAsync(part, cancellation))];
 
         async IAsyncEnumerable<Batch> JoinBatchesAsync(
             IAsyncEnumerable<Batch> part, [EnumeratorCancellation] CancellationToken partCancellation)
         {
-            using var readerLease = owner;
+            using var readerLease = memoryOwner;
             using var scratch = new Scratch(_run.Memory);
             await foreach (var batch in part)
             {
@@ -70,10 +70,10 @@ internal sealed partial class HashJoin
                     continue;
                 }
 
-                foreach (var joined in table.Join(columns, matches, holdsLeft, KeepsUnmatchedRows(!holdsLeft), scratch))
+                foreach (var joined in table.Join(columns, matches, isLeftBuildSide, KeepsUnmatchedRows(!isLeftBuildSide), scratch))
                 {
                     partCancellation.ThrowIfCancellationRequested();
-                    if (BatchSteps.Filter(joined, others, _residualConditions, _run) is { } result)
+                    if (BatchSteps.Filter(joined, residualVectors, _residualConditions, _run) is { } result)
                     {
                         yield return result;
                     }
@@ -82,10 +82,10 @@ internal sealed partial class HashJoin
         }
     }
 
-    private bool CanJoinBatches(bool holdsLeft)
+    private bool CanJoinBatches(bool isLeftBuildSide)
     {
-        var preservesBuildSide = KeepsUnmatchedRows(holdsLeft);
-        var isOuterJoinWithResidual = KeepsUnmatchedRows(!holdsLeft) && _residualExpressions.Count > 0;
+        var preservesBuildSide = KeepsUnmatchedRows(isLeftBuildSide);
+        var isOuterJoinWithResidual = KeepsUnmatchedRows(!isLeftBuildSide) && _residualExpressions.Count > 0;
         var isWindowed = _clause.Before is not null;
         if (preservesBuildSide || isOuterJoinWithResidual || isWindowed)
         {
@@ -96,7 +96,8 @@ internal sealed partial class HashJoin
     }
 
     /// <remarks>
-    /// Most records that take the row path are dropped, so the held side is converted only when a row arrives.
+    /// Most records that fall back to row-by-row processing are dropped before they get here, so the build side is
+    /// converted to rows only when a probe row actually arrives.
     /// </remarks>
     private async IAsyncEnumerable<object?[]> JoinRowsAsync(
         IAsyncEnumerable<object?[]> rows, Lazy<HeldSide> table, [EnumeratorCancellation] CancellationToken cancellation)
@@ -120,7 +121,10 @@ internal sealed partial class HashJoin
         }
     }
 
-    /// <returns>A side without readers of its own, so that only the owner releases the memory.</returns>
+    /// <returns>
+    /// A build side whose reader count is zero. Disposing it does nothing, so only <paramref name="owner"/> releases the
+    /// shared memory reservation.
+    /// </returns>
     private HeldSide ConvertToRows(JoinTable table, HeldSide owner)
     {
         var rows = new List<object?[]>();

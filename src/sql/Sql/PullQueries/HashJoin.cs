@@ -10,8 +10,8 @@ namespace Milena.Sql.PullQueries;
 /// A hash join. The build side is held in memory, indexed by the join keys, and the probe side is streamed.
 /// </summary>
 /// <remarks>
-/// ksqlDB's dialect holds the right side, so that the results have the order of the left. PostgreSQL's holds the
-/// smaller side.
+/// In ksqlDB's dialect, the right side is the build side, so that results keep the order of the left side. In
+/// PostgreSQL's dialect, the smaller side is the build side.
 /// </remarks>
 internal sealed partial class HashJoin
 {
@@ -206,14 +206,14 @@ internal sealed partial class HashJoin
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(
         bool keepsPartitions, CancellationToken cancellation)
     {
-        var holdsLeft = await ShouldHoldLeftAsync();
-        var buildSide = holdsLeft ? _left : _right;
-        var probeSide = holdsLeft ? _right : _left;
-        var table = new HeldSide(holdsLeft, _run.Hold());
+        var isLeftBuildSide = await ShouldHoldLeftAsync();
+        var buildSide = isLeftBuildSide ? _left : _right;
+        var probeSide = isLeftBuildSide ? _right : _left;
+        var table = new HeldSide(isLeftBuildSide, _run.Hold());
         table.BuildIndex(await Parts.LoadAllRowsAsync(buildSide, table.Held, _run), this);
 
         // The unmatched build rows are known only after the whole probe side was read, so they need a single reader.
-        var parts = KeepsUnmatchedRows(holdsLeft)
+        var parts = KeepsUnmatchedRows(isLeftBuildSide)
             ? [probeSide.Read()]
             : await probeSide.SplitAsync(keepsPartitions, cancellation);
         table.Readers = parts.Count;

@@ -10,7 +10,7 @@ internal interface ITopicReader
     /// <summary>The memory budget that all queries of this reader share.</summary>
     ServiceMemory Memory => ServiceMemory.OfProcess;
 
-    /// <summary>Reads streams as record batches; null if all queries must read records, and work on rows.</summary>
+    /// <summary>Reads streams as record batches. If null, queries read single records and run row by row.</summary>
     ILogReader? Logs => null;
 
     /// <summary>Reads the records that a source's topic holds when the reading begins.</summary>
@@ -32,14 +32,14 @@ internal interface ITopicReader
         Task.FromResult<IReadOnlyList<IAsyncEnumerable<StoredRecord>>>([ReadAsync(source, null, cancellation)]);
 
     /// <summary>Whether a topic has a key index now.</summary>
-    /// <param name="key">A key that the query reads, so that only its partition has to respond.</param>
+    /// <param name="key">One of the query's keys. Only that key's partition needs to be available.</param>
     Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) => Task.FromResult(false);
 
     /// <summary>
-    /// As <see cref="ReadAsync"/> for exactly these keys, through the topic's key index. A table's records have their
-    /// order.
+    /// Like <see cref="ReadAsync"/>, but reads only the given keys, through the topic's key index. A table's records are
+    /// returned in the order of the keys.
     /// </summary>
-    /// <param name="keys">At least one, and no two equal.</param>
+    /// <param name="keys">One or more distinct keys.</param>
     /// <param name="range">As in <see cref="SplitAsync"/>.</param>
     /// <returns>Null if the topic has no key index.</returns>
     Task<IAsyncEnumerable<StoredRecord>?> LookUpAsync(
@@ -57,6 +57,7 @@ internal interface ITopicReader
     KeylessRecords? FindKeyless(Source table) => null;
 }
 
+/// <summary>Counts the records of a table's topic that were skipped because they have no key.</summary>
 /// <param name="Partition">The partition of the last such record.</param>
 /// <param name="Offset">The offset of the last such record.</param>
 internal sealed record KeylessRecords(long Count, int Partition, long Offset);
@@ -68,7 +69,7 @@ internal sealed record RecordRange(Func<int, bool> HasPartition, long FromOffset
 {
     public static RecordRange All { get; } = new(_ => true, 0, long.MaxValue, 0);
 
-    /// <summary>Knows blocks of offsets that need not be read; null if the query has no condition for that.</summary>
+    /// <summary>The min/max index for skipping blocks of offsets; null if no condition of the query can use it.</summary>
     public BlockSummaries? Summaries { get; init; }
 }
 

@@ -5,7 +5,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// A join whose sides stay as they were written: an outer join, one with USING, or any join of ksqlDB's dialect.
+/// A join of two sides that is not reordered with other joins: an outer join, a join with USING, or any join in ksqlDB's
+/// dialect.
 /// </summary>
 /// <param name="on">The parts of the join condition, with their names resolved.</param>
 internal sealed class JoinedPair(
@@ -14,10 +15,10 @@ internal sealed class JoinedPair(
 {
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
-        var keepsLeft = clause.Kind is "LEFT" or "OUTER";
-        var keepsRight = clause.Kind is "RIGHT" or "OUTER";
+        var keepsUnmatchedLeft = clause.Kind is "LEFT" or "OUTER";
+        var keepsUnmatchedRight = clause.Kind is "RIGHT" or "OUTER";
         var reordersJoins = functions.Dialect.Rules.ReordersJoins;
-        var isInnerJoin = !keepsLeft && !keepsRight;
+        var isInnerJoin = !keepsUnmatchedLeft && !keepsUnmatchedRight;
         List<Expression> leftFilters = [];
         List<Expression> rightFilters = [];
         List<Expression> joinConditions = [];
@@ -26,11 +27,11 @@ internal sealed class JoinedPair(
         // WHERE cannot be pushed down to a side whose missing rows become nulls.
         foreach (var condition in conditions)
         {
-            if (left.CanEvaluate(condition) && !keepsRight)
+            if (left.CanEvaluate(condition) && !keepsUnmatchedRight)
             {
                 leftFilters.Add(condition);
             }
-            else if (right.CanEvaluate(condition) && !keepsLeft)
+            else if (right.CanEvaluate(condition) && !keepsUnmatchedLeft)
             {
                 rightFilters.Add(condition);
             }
@@ -47,11 +48,11 @@ internal sealed class JoinedPair(
         // ON cannot be pushed down to a side whose rows are all kept.
         foreach (var condition in on)
         {
-            if (reordersJoins && left.CanEvaluate(condition) && !keepsLeft)
+            if (reordersJoins && left.CanEvaluate(condition) && !keepsUnmatchedLeft)
             {
                 leftFilters.Add(condition);
             }
-            else if (reordersJoins && right.CanEvaluate(condition) && !keepsRight)
+            else if (reordersJoins && right.CanEvaluate(condition) && !keepsUnmatchedRight)
             {
                 rightFilters.Add(condition);
             }
@@ -61,7 +62,7 @@ internal sealed class JoinedPair(
             }
         }
 
-        if (right.Lateral is not null && keepsRight)
+        if (right.Lateral is not null && keepsUnmatchedRight)
         {
             throw SqlError.Of(
                 SqlError.InvalidColumnReference,
@@ -73,7 +74,7 @@ internal sealed class JoinedPair(
         Relation joined;
         if (right.Lateral is { } outer)
         {
-            joined = HashJoin.JoinLateral(leftRows, rightRows, outer, keepsLeft, joinConditions, functions, run);
+            joined = HashJoin.JoinLateral(leftRows, rightRows, outer, keepsUnmatchedLeft, joinConditions, functions, run);
         }
         else
         {

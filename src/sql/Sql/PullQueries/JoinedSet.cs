@@ -5,13 +5,13 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// Inner and cross joins of PostgreSQL's dialect. The conditions of ON and WHERE count alike, and the members are
-/// joined in an order in which each has an equality with those before it, where there is such an order.
+/// A set of inner and cross joins in PostgreSQL's dialect, which may be reordered. ON and WHERE conditions are treated
+/// alike. Where possible, each member is joined to the preceding ones by an equality, which avoids cross products.
 /// </summary>
 internal sealed class JoinedSet : FromNode
 {
     private static readonly JoinClause InnerJoin =
-        new("INNER", new SourceReference("", null), null, null, null, new Literal(true));
+        new("INNER", new SourceReference("", Alias: null), Before: null, After: null, Grace: null, new Literal(true));
 
     private readonly List<FromNode> _members;
     private readonly List<Expression> _joinConditions;

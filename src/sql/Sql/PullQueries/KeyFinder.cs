@@ -19,15 +19,15 @@ internal sealed class KeyFinder(
 
     private readonly IExpressionCompiler _compiler = functions.CreateCompiler(new Scope([]));
 
-    /// <param name="isFilledHere">Whether a query writes the table, and not another program.</param>
+    /// <param name="isWrittenByQuery">Whether the table is written by a query rather than an external producer.</param>
     /// <returns>The bytes of each key, in the order of the query; null if other keys may match too.</returns>
-    public IReadOnlyList<byte[]>? Find(bool isFilledHere)
+    public IReadOnlyList<byte[]>? Find(bool isWrittenByQuery)
     {
         // With schema ids, or if other programs write the topic, the same key may have several encodings.
         var hasOneEncoding = source.KeyFormat switch
         {
             "KAFKA" => true,
-            "JSON" or "DELIMITED" => isFilledHere,
+            "JSON" or "DELIMITED" => isWrittenByQuery,
             _ => false,
         };
         var isKeyedTable = source.IsTable && source.Keys.Count > 0;
@@ -35,8 +35,8 @@ internal sealed class KeyFinder(
     }
 
     /// <summary>
-    /// As <see cref="Find"/>, for the key index of a stream or table: only where any producer writes equal values as
-    /// equal bytes.
+    /// Like <see cref="Find"/>, but for a lookup in the topic's key index. Works only for key formats and types in
+    /// which every producer serializes equal values to equal bytes.
     /// </summary>
     public IReadOnlyList<byte[]>? FindForIndex()
     {
@@ -132,7 +132,7 @@ internal sealed class KeyFinder(
         expression.All.Any(part => part is ColumnReference or Computed or Lambda or SubQuery);
 
     /// <summary>
-    /// The value as a key column has it; null unless the type is one whose equal values have equal bytes.
+    /// Converts a value to the key column's type. Returns null unless equal values of that type have equal bytes.
     /// </summary>
     private object? ToKeyValue(object? value, SqlType valueType, SqlType keyType) =>
         ToRecordKeyValue(value, functions.Dialect.RecordTypeOf(valueType), keyType);
@@ -190,7 +190,10 @@ internal sealed class KeyFinder(
         return keys.Contains(null) ? null : RemoveDuplicates(keys!);
     }
 
-    /// <summary>A value that the dialect has marked as a constant. One without a type gets the given one.</summary>
+    /// <summary>
+    /// Compiles an expression if the dialect marks it as constant; otherwise returns null. An untyped literal is given
+    /// <paramref name="type"/>.
+    /// </summary>
     private Compiled? CompileConstant(Expression expression, SqlType type) => _compiler.Compile(expression) switch
     {
         { IsUntyped: true } untyped => untyped.As(type),
@@ -208,7 +211,8 @@ internal sealed class KeyFinder(
 
         if (functions.Dialect.Rules.MarksConstants)
         {
-            // If an IN list also has a number with a fraction, a string in it need not be of the column's type.
+            // A string in an IN list is not always converted to the column's type: a fractional number elsewhere in
+            // the list changes the common type. So only strings that hold integers are cast to other types.
             var acceptsAnyText = type == SqlType.String || type == SqlType.Bytes;
             var isNonIntegerText = expression is Literal { Value: string text } && !long.TryParse(text, null, out _);
             var canCast = acceptsAnyText || !isNonIntegerText;
@@ -220,7 +224,8 @@ internal sealed class KeyFinder(
             return ToKeyValue(constant.Evaluate([]), constantType, type);
         }
 
-        // A scan calls a function such as RANDOM for each row of a stream. TO_BYTES is the only way to write bytes.
+        // A stream scan evaluates a function such as RANDOM again for each row, so calls cannot be treated as
+        // constants. TO_BYTES is an exception, because there is no other way to write a BYTES value.
         if (!source.IsTable && expression.All.Any(part => part is Call { Name: not "TO_BYTES" }))
         {
             return null;

@@ -4,7 +4,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>A join with USING or NATURAL. Each pair of equal columns becomes one, which a star shows first.</summary>
+/// <summary>
+/// A join with USING or NATURAL. Each pair of join columns is merged into one column, which <c>SELECT *</c> lists first.
+/// </summary>
 internal sealed class MergedColumns : FromNode
 {
     private readonly JoinedPair _join;
@@ -26,7 +28,7 @@ internal sealed class MergedColumns : FromNode
         _run = run;
     }
 
-    /// <param name="name">A name that no source has.</param>
+    /// <param name="name">A generated source name for the merged columns, distinct from all real sources.</param>
     /// <exception cref="SqlException">A side lacks one of the columns, or has it twice.</exception>
     public static MergedColumns Of(
         FromNode left, FromNode right, JoinClause clause, string name, FunctionCatalog functions, Run run)

@@ -7,30 +7,30 @@ internal readonly record struct OffsetSpan(int Partition, long FromOffset, long 
     public long Length => EndOffset - FromOffset;
 
     /// <summary>
-    /// Divides spans among readers, which get about as many offsets each. Empty spans are left out, and the order
-    /// stays.
+    /// Divides spans among readers so that each reader gets about the same number of offsets. Empty spans are dropped,
+    /// and the order is preserved.
     /// </summary>
     /// <param name="keepsPartitions">Whether the spans of a partition must stay whole and together.</param>
     public static List<List<OffsetSpan>> Divide(IEnumerable<OffsetSpan> spans, int readers, bool keepsPartitions)
     {
         var nonEmptySpans = spans.Where(span => span.Length > 0).ToList();
-        var share = (nonEmptySpans.Sum(span => span.Length) + readers - 1) / readers;
+        var offsetsPerReader = (nonEmptySpans.Sum(span => span.Length) + readers - 1) / readers;
         var parts = new List<List<OffsetSpan>>();
         var capacity = 0L;
         foreach (var span in nonEmptySpans)
         {
-            var rest = span;
-            while (rest.Length > 0)
+            var unassigned = span;
+            while (unassigned.Length > 0)
             {
-                if (ShouldStartPart(rest))
+                if (ShouldStartPart(unassigned))
                 {
                     parts.Add([]);
-                    capacity = share;
+                    capacity = offsetsPerReader;
                 }
 
-                var length = keepsPartitions ? rest.Length : Math.Min(capacity, rest.Length);
-                parts[^1].Add(rest with { EndOffset = rest.FromOffset + length });
-                rest = rest with { FromOffset = rest.FromOffset + length };
+                var length = keepsPartitions ? unassigned.Length : Math.Min(capacity, unassigned.Length);
+                parts[^1].Add(unassigned with { EndOffset = unassigned.FromOffset + length });
+                unassigned = unassigned with { FromOffset = unassigned.FromOffset + length };
                 capacity -= length;
             }
         }
@@ -54,7 +54,7 @@ internal readonly record struct OffsetSpan(int Partition, long FromOffset, long 
                 return capacity <= 0;
             }
 
-            // A whole span goes to the next reader if most of it is beyond the share of this one.
+            // A span that cannot be split goes to the next reader if at least half of it exceeds this reader's share.
             var previous = parts[^1][^1];
             return capacity <= next.Length / 2 && previous.Partition != next.Partition;
         }

@@ -6,7 +6,7 @@ namespace Milena.Sql.PullQueries;
 /// <summary>
 /// The columns of the outer query that a correlated subquery uses. Their values change with each evaluation.
 /// </summary>
-/// <param name="parent">The columns of the next query further out.</param>
+/// <param name="parent">The outer columns of the enclosing query, if that query is itself a subquery.</param>
 internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
 {
     private readonly List<(string Text, Expression Argument, SqlType Type)> _parameters = [];
@@ -28,6 +28,7 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     /// </summary>
     public int Uses { get; private set; }
 
+    /// <summary>The values of <see cref="Arguments"/> for the current outer row.</summary>
     public object?[] Values { get; set; } = [];
 
     /// <returns>Null where there is no such column.</returns>
@@ -46,16 +47,16 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
         return GetOrAddParameter(outer, outer.Compile([]).Type!);
     }
 
-    /// <param name="home">
+    /// <param name="definingScope">
     /// The outer columns of the query whose WITH defines the rows. That query and the enclosing ones are not affected.
     /// </param>
-    public void MarkRowsChanging(OuterColumns? home)
+    public void MarkRowsChanging(OuterColumns? definingScope)
     {
         Uses++;
-        if (this != home)
+        if (this != definingScope)
         {
             ReadsChangingRows = true;
-            parent?.MarkRowsChanging(home);
+            parent?.MarkRowsChanging(definingScope);
         }
     }
 

@@ -7,30 +7,32 @@ using Milena.Sql.Execution;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// Divides rows into parts that can be read at the same time. One after the other, the parts have the order of the
-/// rows.
+/// Divides rows into parts that can be read concurrently. Concatenating the parts gives the rows in their original order.
 /// </summary>
 /// <param name="keepsPartitions">
-/// Whether each partition must be in one part, because the rows of the parts are mixed.
+/// Whether a partition must not be split across parts. A caller that interleaves the parts needs this to preserve the
+/// order within each partition.
 /// </param>
 /// <param name="cancellation">Ends the reading of all parts.</param>
 internal delegate Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> Split(
     bool keepsPartitions, CancellationToken cancellation);
 
 /// <summary>
-/// Reads the parts of a relation at the same time. When one part fails, the others end. No reader outlives its caller.
+/// Reads the parts of a relation concurrently. If one part fails, the others are cancelled. All readers have finished
+/// by the time the operation completes.
 /// </summary>
 internal static class Parts
 {
-    /// <summary>How many rows the readers may be ahead.</summary>
+    /// <summary>The capacity of the channel between the readers and the consumer, in slots.</summary>
     private const int MaxRowsAhead = 256;
 
     /// <summary>
-    /// A larger row is followed by empty slots, so that the readers are ahead by a limited number of bytes too.
+    /// The bytes that one channel slot stands for. A larger row is followed by null entries in proportion to its size,
+    /// so that the channel's capacity limits buffered bytes as well as rows.
     /// </summary>
     private const int SlotBytes = 4 << 10;
 
-    /// <summary>The rows of all parts as they come. Those of one partition keep their order.</summary>
+    /// <summary>Merges the rows of all parts in arrival order. Rows of one partition keep their order.</summary>
     public static async IAsyncEnumerable<object?[]> GatherAsync(Split split, Run run)
     {
         using var stopSource = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
@@ -168,7 +170,7 @@ internal static class Parts
     }
 
     /// <remarks>
-    /// Throws the error of a part that failed. The parts that it has ended count as cancelled, and not as failed.
+    /// Throws the error of the part that failed. The other parts end as cancelled, so they do not mask that error.
     /// </remarks>
     private static Task<T[]> ReadInParallelAsync<TItem, T>(
         IReadOnlyList<IAsyncEnumerable<TItem>> parts,

@@ -13,13 +13,13 @@ internal sealed record PullQueryColumn(string Name, SqlType Type, bool IsKey = f
 /// One value per column in each row. The rows are read and computed during enumeration, which throws an
 /// <see cref="SqlException"/> if that fails.
 /// </param>
-/// <param name="Dropped">The records that were left out because of an error, as far as the rows were read.</param>
+/// <param name="Dropped">Counts the records skipped because of errors. Grows while the rows are enumerated.</param>
 internal sealed record PullQueryResult(
     IReadOnlyList<PullQueryColumn> Columns, IAsyncEnumerable<object?[]> Rows, DropCounter Dropped)
 {
-    /// <summary>Its columns, as clients know them.</summary>
+    /// <summary>The column list in the text form that clients use.</summary>
     public string Schema => string.Join(", ", Columns);
 
-    /// <summary>One for each place where the query names a stream or table.</summary>
+    /// <summary>One entry for each reference to a stream or table in the query.</summary>
     public IReadOnlyList<SourceRows> Sources { get; init; } = [];
 }

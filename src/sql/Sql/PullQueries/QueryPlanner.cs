@@ -15,12 +15,12 @@ internal sealed record PlannerScope(ImmutableDictionary<string, SharedRows> Quer
 
 /// <summary>Plans pull queries.</summary>
 /// <param name="sourceOf">Finds a stream or table.</param>
-/// <param name="isFilledHere">
+/// <param name="isWrittenByQuery">
 /// Whether a query writes a table. As in ksqlDB, a plain pull query works only on such tables and on those created by
 /// <c>CREATE SOURCE TABLE</c>.
 /// </param>
 internal sealed class QueryPlanner(
-    Func<SourceReference, Source> sourceOf, Func<Source, bool> isFilledHere, FunctionCatalog functions, Run run)
+    Func<SourceReference, Source> sourceOf, Func<Source, bool> isWrittenByQuery, FunctionCatalog functions, Run run)
 {
     private const string LimitEnabledSetting = "ksql.query.pull.limit.clause.enabled";
 
@@ -28,8 +28,16 @@ internal sealed class QueryPlanner(
 
     /// <summary>SELECT * without other clauses.</summary>
     public static Query Everything { get; } = new(
-        [new SelectItem(null, null, IsAll: true, null)], new SourceReference("", null), [], null, null, [], [], null,
-        null, null);
+        Items: [new SelectItem(Value: null, Alias: null, IsAll: true, Of: null)],
+        From: new SourceReference("", Alias: null),
+        Joins: [],
+        Window: null,
+        Where: null,
+        GroupBy: [],
+        PartitionBy: [],
+        Having: null,
+        Emits: null,
+        Limit: null);
 
     /// <exception cref="SqlException">The query is invalid, or its source cannot be queried.</exception>
     public PullQueryResult Plan(QueryExpression query)
@@ -110,13 +118,13 @@ internal sealed class QueryPlanner(
     public SourceRows PlanSourceRead(SourceReference reference)
     {
         var source = sourceOf(reference);
-        _sources.Add(new SourceRows(source, reference.Known, isFilledHere(source), functions, run));
+        _sources.Add(new SourceRows(source, reference.Known, isWrittenByQuery(source), functions, run));
         return _sources[^1];
     }
 
     private void CheckIsQueryable(Source source)
     {
-        if (source is { IsTable: true, IsReadOnly: false } && !isFilledHere(source))
+        if (source is { IsTable: true, IsReadOnly: false } && !isWrittenByQuery(source))
         {
             throw new SqlException(
                 $"No query keeps the rows of `{source.Name}`, so they cannot be looked up. Run CREATE TABLE QUERYABLE_{source.Name} AS SELECT * FROM "

@@ -5,12 +5,12 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// A query of WITH RECURSIVE. The part after its last UNION runs on the rows of the previous round, until a round gives
-/// none.
+/// Plans a query of WITH RECURSIVE. The first round (iteration) runs the anchor, the part before the last UNION. Each
+/// later round runs the recursive term on the previous round's rows, until a round produces no rows.
 /// </summary>
 internal static class Recursion
 {
-    /// <returns>Null if the query has no UNION at its end, and so cannot name itself.</returns>
+    /// <returns>Null if the query does not end with a UNION, and so cannot be recursive.</returns>
     /// <exception cref="SqlException">
     /// The columns of both parts do not fit, or the query has ORDER BY or LIMIT.
     /// </exception>
@@ -31,15 +31,12 @@ internal static class Recursion
             columnNames = from.ColumnAliases;
         }
 
-        if (query is not
-            {
-                Branches: [_, ..,
-                {
-                    Operator: SetOperator.Union
-            or SetOperator.UnionAll
-                } recursiveTerm], OrderBy: []
-            }
-            || query is not { Limit: null, Offset: null, LimitValue: null, OffsetValue: null })
+        if (query.Branches is not [_, .., { Operator: SetOperator.Union or SetOperator.UnionAll } recursiveTerm])
+        {
+            return null;
+        }
+
+        if (query is not { OrderBy: [], Limit: null, Offset: null, LimitValue: null, OffsetValue: null })
         {
             return null;
         }
@@ -55,8 +52,8 @@ internal static class Recursion
         var arguments = outer.Arguments.Select(functions.CreateCompiler(new Scope([])).Compile).ToArray();
         var isSelfReferencing = workingTable.Uses > 0;
         var typedAnchor = isSelfReferencing ? anchor with { Untyped = null } : anchor;
-        var (first, next) = SetOperation.CastToCommonTypes(typedAnchor, step, recursiveTerm.Operator, functions);
-        var keepsAnchorTypes = first.Selectable.Zip(anchor.Selectable)
+        var (anchorRows, recursiveRows) = SetOperation.CastToCommonTypes(typedAnchor, step, recursiveTerm.Operator, functions);
+        var keepsAnchorTypes = anchorRows.Selectable.Zip(anchor.Selectable)
             .All(pair => HaveCompatibleTypes(pair.First, pair.Second));
         if (isSelfReferencing && !keepsAnchorTypes)
         {
@@ -65,7 +62,7 @@ internal static class Recursion
                 $"recursive query \"{name}\" has other column types in its non-recursive term than overall");
         }
 
-        return Relation.Of(first.Selectable, ReadAsync);
+        return Relation.Of(anchorRows.Selectable, ReadAsync);
 
         bool ShouldRunRound(long round)
         {
@@ -93,9 +90,10 @@ internal static class Recursion
                 run.Cancellation.ThrowIfCancellationRequested();
                 var currentRound = new List<object?[]>();
                 var roundMemory = round % 2 == 0 ? evenRoundMemory : oddRoundMemory;
+                // Releases the rows of two rounds ago. A reservation can be reused after Dispose.
                 roundMemory.Dispose();
                 var rowMemory = seen is null ? roundMemory : seenMemory;
-                var term = round == 0 ? first : next;
+                var term = round == 0 ? anchorRows : recursiveRows;
                 await foreach (var row in term.Read())
                 {
                     var isNew = seen?.Add(row) ?? true;
@@ -112,7 +110,7 @@ internal static class Recursion
         }
     }
 
-    /// <summary>Decimals have the same values whatever their precision.</summary>
+    /// <summary>All decimal types are compatible, because their values have the same representation.</summary>
     private static bool HaveCompatibleTypes(ScopeColumn left, ScopeColumn right) =>
         left.Type == right.Type || (left.Type is Types.DecimalType && right.Type is Types.DecimalType);
 }

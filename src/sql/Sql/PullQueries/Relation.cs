@@ -23,8 +23,8 @@ internal sealed record Relation(
     public Func<Task<long>> CountAsync { get; init; } = () => Task.FromResult(DefaultRowEstimate);
 
     /// <summary>
-    /// Is notified that only rows with a certain value in a column are needed. The value is known once the rows are
-    /// read.
+    /// An optional pushdown callback. It receives a column name, and a function that returns the only value of that
+    /// column that the query needs. The function may be called only once reading has started.
     /// </summary>
     public Action<string, Func<object?>>? Narrow { get; init; }
 
@@ -33,7 +33,7 @@ internal sealed record Relation(
     /// </summary>
     public IReadOnlyDictionary<int, Compiled>? Untyped { get; init; }
 
-    /// <summary>Reads the same rows in batches; null if they have none.</summary>
+    /// <summary>Reads the same rows as column batches; null if the relation does not support batches.</summary>
     public BatchSplit? Batches { get; private init; }
 
     /// <summary>Null if the rows cannot be read in parts.</summary>
@@ -68,8 +68,8 @@ internal sealed record Relation(
     }
 
     /// <summary>
-    /// Renames the first columns of a star. Columns that would have the same name get a made-up one, and keep theirs as
-    /// a label.
+    /// Renames the leading <see cref="Selectable"/> columns. Columns with duplicate names get a generated unique name,
+    /// and keep the duplicate name as their label.
     /// </summary>
     /// <exception cref="SqlException">There are more names than columns.</exception>
     public Relation WithColumnNames(IReadOnlyList<string> names)
@@ -130,11 +130,11 @@ internal sealed record Relation(
         IReadOnlyList<ScopeColumn> columns, Func<IAsyncEnumerable<object?[]>, IAsyncEnumerable<object?[]>> step) =>
         Map(step) with { Scope = new Scope(columns), Selectable = columns, Keys = [], Narrow = null, Untyped = null };
 
-    /// <summary>The same columns with other rows.</summary>
+    /// <summary>Returns a relation with the same columns, whose rows come from <paramref name="read"/>.</summary>
     public Relation WithRows(Func<IAsyncEnumerable<object?[]>> read) =>
         this with { Read = read, Split = null, Batches = null };
 
-    /// <summary>The same columns with the rows of batches.</summary>
+    /// <summary>Returns a relation with the same columns, whose rows come from <paramref name="batches"/>.</summary>
     public Relation WithBatches(BatchSplit batches, Run run)
     {
         Split rows = async (keepsPartitions, cancellation) =>

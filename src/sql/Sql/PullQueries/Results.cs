@@ -74,7 +74,7 @@ internal sealed class Results
         }
     }
 
-    /// <exception cref="SqlException">An expression has a function that looks at several rows.</exception>
+    /// <exception cref="SqlException">An expression calls an aggregate or window function.</exception>
     public static void RejectGroupCalls(IEnumerable<Expression> expressions, string clause, FunctionCatalog functions)
     {
         foreach (var call in expressions.SelectMany(expression => expression.All).OfType<Call>())
@@ -115,8 +115,8 @@ internal sealed class Results
     }
 
     /// <summary>
-    /// The columns that are used outside of aggregate functions, and whose table is grouped by its whole key. Each has
-    /// one value in a group.
+    /// Finds the unaggregated columns that are functionally dependent on GROUP BY, because the query groups by the
+    /// whole primary key of their table. Such a column has a single value per group.
     /// </summary>
     public List<Expression> FindColumnsDeterminedByKeys()
     {
@@ -185,7 +185,8 @@ internal sealed class Results
     }
 
     /// <summary>
-    /// A position in GROUP BY can stand for an expression of any length. The aggregation keeps the text too.
+    /// Returns a grouping expression's canonical text, and reserves memory for two copies: this one and the
+    /// aggregation's. The statement's length is no bound, because GROUP BY 1 can stand for a long expression.
     /// </summary>
     private string ReserveGroupText(Expression group)
     {

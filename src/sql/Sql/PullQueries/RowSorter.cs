@@ -100,7 +100,7 @@ internal static class RowSorter
         }
     }
 
-    /// <summary>Of the rows that are equal in some columns, keeps the first in an order.</summary>
+    /// <summary>DISTINCT ON: among rows with equal values in the given columns, keeps the row that sorts first.</summary>
     public static async IAsyncEnumerable<object?[]> FirstOfEachAsync(
         Relation rows, int[] columns, RowOrder order, Run run)
     {

@@ -25,7 +25,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     public ITopicReader Topics => topics;
 
     /// <summary>
-    /// Counts the kept rows. Buffers and caches add to it directly, because the limits for rows do not apply to them.
+    /// The query's memory account. Buffered rows are charged through <see cref="Hold"/>. Other buffers and caches are
+    /// charged directly, because the limits on held rows do not apply to them.
     /// </summary>
     public MemoryAccount Memory { get; } = StatementBudget.OpenAccount(memory, "The query");
 
@@ -33,7 +34,8 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     public DropCounter Dropped { get; } = new(TimeProvider.System);
 
     /// <summary>
-    /// Counts a row that is left out; null counts nothing. The cause may quote the row, because the client may read it.
+    /// A callback that counts a dropped row, and ignores null. The recorded cause may quote the row's values, because
+    /// the client is allowed to read the row anyway.
     /// </summary>
     public Action<RowProblem?> Report => field ??= CountDroppedRow;
 
@@ -69,7 +71,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     /// <summary>Releases the memory of the rows that were kept until the end.</summary>
     public void End() => Memory.Dispose();
 
-    /// <summary>Counts the rows that a part of the query keeps, until that part is done.</summary>
+    /// <summary>Opens a reservation for the rows that one operator buffers. Disposing it releases them.</summary>
     public Holding Hold() => new(this);
 
     private static long? ReadLimitSetting(IReadOnlyDictionary<string, string> settings, string name)
@@ -134,7 +136,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         public long Bytes => Volatile.Read(ref _bytes);
 
         /// <summary>Counts a row in a list or hash table.</summary>
-        /// <param name="moreBytes">What else is kept for the row.</param>
+        /// <param name="moreBytes">Additional bytes that are retained with the row.</param>
         public void Add(object?[] row, long moreBytes = 0) => AdjustUsage(1, Sizes.Entry + Sizes.Of(row) + moreBytes);
 
         /// <summary>Counts rows that are kept as columns.</summary>
@@ -152,7 +154,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
             }
         }
 
-        /// <summary>Releases everything that was counted. The holding can be used again.</summary>
+        /// <summary>Releases all counted rows and bytes. The reservation can be used again afterwards.</summary>
         public void Dispose()
         {
             var bytes = Interlocked.Exchange(ref _bytes, 0);

@@ -5,7 +5,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>
-/// The positions in a row of the columns that a record has without its value; -1 for those that the row lacks.
+/// The row positions of the columns that are available without decoding a record's value. A position is -1 if the row
+/// has no such column.
 /// </summary>
 /// <param name="Keys">How many of the first columns come from the key.</param>
 internal sealed record RecordColumns(int Keys, int Time, int Partition, int Offset)
@@ -35,9 +36,9 @@ internal sealed record RecordColumns(int Keys, int Time, int Partition, int Offs
 /// Finds the records that cannot satisfy a query's conditions, so that they need not be fetched or decoded.
 /// </summary>
 /// <remarks>
-/// Every decision is made by the compiled conditions themselves, and the query applies them to the remaining rows
-/// again. A condition that fails excludes nothing. So pruning needs no knowledge of types and casts, and cannot
-/// disagree with the query about them.
+/// The pruner decides only by evaluating the query's own compiled conditions, and the query applies those conditions
+/// again to the remaining rows. A condition that throws excludes no records. The pruner therefore needs no rules of its
+/// own for types and casts, and cannot disagree with the query.
 /// </remarks>
 internal sealed class ScanPruner
 {
@@ -75,7 +76,8 @@ internal sealed class ScanPruner
     public bool HasConditions => _compiledRecordConditions.Length > 0;
 
     /// <summary>
-    /// Whether a part of a condition of <see cref="Admits"/> can fail and count as null, which drops the record.
+    /// Whether a condition tested by <see cref="Admits"/> has a subexpression, such as a cast, that can fail. The
+    /// failure evaluates to null, and the record then counts as dropped.
     /// </summary>
     public bool MayDrop => !_functions.Dialect.Rules.HasThreeValuedLogic
         && _recordConditions.SelectMany(condition => condition.All).Any(CanFail);
@@ -97,7 +99,7 @@ internal sealed class ScanPruner
 
     /// <summary>The partitions, offsets and times that have to be fetched.</summary>
     /// <remarks>
-    /// Time has no upper bound here: producers choose timestamps, so an old one may stand at any offset.
+    /// An upper time bound cannot limit the range: producers choose timestamps, so an old one may occur at any offset.
     /// </remarks>
     public RecordRange ComputeRange()
     {
@@ -129,7 +131,7 @@ internal sealed class ScanPruner
     private bool MaySatisfy(List<Compiled> conditions, int column, object value) =>
         conditions.TrueForAll(condition => EvaluateCondition(condition, CreateProbeRow(column, value)) != false);
 
-    /// <returns>Null if the condition fails.</returns>
+    /// <returns>Null if evaluating the condition throws.</returns>
     private static bool? EvaluateCondition(Compiled condition, object?[] row)
     {
         try
@@ -185,7 +187,7 @@ internal sealed class ScanPruner
             return null;
         }
 
-        // Where clocks are put forward, a later local time can be an earlier moment.
+        // Around a daylight saving change, a later local time can be an earlier instant, so widen the range.
         var hasClockChanges = type == SqlType.Timestamp && _functions.Dialect.Zone.GetAdjustmentRules().Length > 0;
         var slackMs = hasClockChanges ? 2 * Values.MsPerDay : 0;
         var lowerBounds = CompileBoundConditions(column, isLower: true);
@@ -204,8 +206,11 @@ internal sealed class ScanPruner
         object ToColumnValue(Int128 value) => isInt ? (object)(int)value : long.CreateSaturating(value);
     }
 
-    /// <summary>Bisects a comparison, whose result changes at most once as the column grows.</summary>
-    private long? FindFirstValue(Compiled comparison, int column, bool wanted, long max)
+    /// <summary>
+    /// Binary search for the smallest column value at which a comparison gives the expected result. The comparison
+    /// must be monotonic. Returns null if it throws.
+    /// </summary>
+    private long? FindFirstValue(Compiled comparison, int column, bool expectedResult, long max)
     {
         var low = 0L;
         var high = max;
@@ -217,7 +222,7 @@ internal sealed class ScanPruner
                 return null;
             }
 
-            if (holds == wanted)
+            if (holds == expectedResult)
             {
                 high = middle;
             }

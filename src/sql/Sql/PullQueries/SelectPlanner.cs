@@ -89,7 +89,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
         return rows;
     }
 
-    /// <summary>The columns of DISTINCT ON. Those that ORDER BY lacks are added to it.</summary>
+    /// <summary>Returns the column indexes of DISTINCT ON, and appends to the sort order any that it lacks.</summary>
     private static int[] ResolveDistinctOn(Query query, Results results, List<SortColumn> sorts)
     {
         var distinctColumns = query.DistinctOn.Select(
@@ -109,7 +109,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
     }
 
     /// <summary>Applies groups, HAVING, window functions and table functions.</summary>
-    /// <returns>The rows, and the results and extra sort values as expressions over them.</returns>
+    /// <returns>The resulting rows, and the result and sort expressions rewritten to refer to those rows.</returns>
     private (Relation Rows, List<Expression> Values) PlanGroupsAndFunctions(
         Relation input, Query query, Results results)
     {

@@ -7,22 +7,22 @@ namespace Milena.Sql.PullQueries;
 /// <summary>UNION, INTERSECT and EXCEPT of two queries. The result has the column names of the first.</summary>
 internal static class SetOperation
 {
-    /// <exception cref="SqlException">Their columns do not fit.</exception>
+    /// <exception cref="SqlException">The queries differ in column count, or have incompatible column types.</exception>
     public static Relation Of(Relation first, Relation next, SetOperator operation, FunctionCatalog functions, Run run)
     {
-        var (rows, others) = CastToCommonTypes(first, next, operation, functions);
-        return Relation.Of(rows.Selectable, () => operation switch
+        var (left, right) = CastToCommonTypes(first, next, operation, functions);
+        return Relation.Of(left.Selectable, () => operation switch
         {
-            SetOperator.UnionAll => rows.Read().Concat(others.Read()),
-            SetOperator.Union => RowSorter.DistinctAsync(rows.Read().Concat(others.Read()), run),
+            SetOperator.UnionAll => left.Read().Concat(right.Read()),
+            SetOperator.Union => RowSorter.DistinctAsync(left.Read().Concat(right.Read()), run),
             SetOperator.Intersect or SetOperator.Except =>
-                IntersectOrExceptAsync(RowSorter.DistinctAsync(rows.Read(), run), others.Read(), operation, run),
-            _ => IntersectOrExceptAsync(rows.Read(), others.Read(), operation, run),
+                IntersectOrExceptAsync(RowSorter.DistinctAsync(left.Read(), run), right.Read(), operation, run),
+            _ => IntersectOrExceptAsync(left.Read(), right.Read(), operation, run),
         });
     }
 
     /// <summary>Casts the columns of both queries to their common types.</summary>
-    /// <exception cref="SqlException">Their columns do not fit.</exception>
+    /// <exception cref="SqlException">The queries differ in column count, or have incompatible column types.</exception>
     public static (Relation First, Relation Next) CastToCommonTypes(
         Relation first, Relation next, SetOperator operation, FunctionCatalog functions)
     {
@@ -61,14 +61,15 @@ internal static class SetOperation
         rows.Untyped?.GetValueOrDefault(index) ?? new Compiled(rows.Selectable[index].Type, row => row[index]);
 
     /// <summary>
-    /// The rows that have a match among the others (INTERSECT), or that have none (EXCEPT). No row is matched twice.
+    /// Returns the left rows that match a right row (INTERSECT), or that match none (EXCEPT). Each right row is
+    /// matched at most once.
     /// </summary>
     private static async IAsyncEnumerable<object?[]> IntersectOrExceptAsync(
-        IAsyncEnumerable<object?[]> rows, IAsyncEnumerable<object?[]> others, SetOperator operation, Run run)
+        IAsyncEnumerable<object?[]> leftRows, IAsyncEnumerable<object?[]> rightRows, SetOperator operation, Run run)
     {
         using var reservation = run.Hold();
         var counts = new Dictionary<object?[], long>(RowEqualityComparer.Instance);
-        await foreach (var row in others)
+        await foreach (var row in rightRows)
         {
             var previousCount = counts.GetValueOrDefault(row);
             counts[row] = previousCount + 1;
@@ -79,7 +80,7 @@ internal static class SetOperation
         }
 
         var keepsMatches = operation is SetOperator.Intersect or SetOperator.IntersectAll;
-        await foreach (var row in rows)
+        await foreach (var row in leftRows)
         {
             var hasMatch = counts.GetValueOrDefault(row) > 0;
             if (hasMatch)

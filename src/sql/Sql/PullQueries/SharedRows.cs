@@ -17,13 +17,13 @@ internal sealed class SharedRows
     private List<object?[]>? _cachedRows;
 
     /// <param name="isFixed">False if the rows differ on each read, and so cannot be cached.</param>
-    /// <param name="home">The outer columns of the query that names the rows.</param>
-    public SharedRows(Relation rows, Run run, bool isFixed, OuterColumns? home = null)
+    /// <param name="definingScope">The outer columns of the query whose WITH clause defines the rows.</param>
+    public SharedRows(Relation rows, Run run, bool isFixed, OuterColumns? definingScope = null)
     {
         _rows = rows;
         _run = run;
         _isFixed = isFixed;
-        _definingScope = home;
+        _definingScope = definingScope;
         run.ScheduleAtStart(() => IsCached ? LoadCacheAsync() : Task.CompletedTask);
     }
 
@@ -52,16 +52,17 @@ internal sealed class SharedRows
     }
 
     /// <summary>
-    /// Only the rows in which an expression has the wanted value. Cached rows are found through a hash index.
+    /// Returns a relation that finds the cached rows where <paramref name="rowValue"/> equals
+    /// <paramref name="lookupValue"/> through a hash index. If the rows are not cached, it returns all of them.
     /// </summary>
-    /// <param name="wanted">May change with each read, but does not depend on the rows' columns.</param>
-    public Relation CreateLookup(Relation use, Compiled value, Compiled wanted)
+    /// <param name="lookupValue">May change with each read, but does not depend on the rows' columns.</param>
+    public Relation CreateLookup(Relation source, Compiled rowValue, Compiled lookupValue)
     {
         Dictionary<object?[], List<object?[]>>? byValue = null;
-        return CreateCachingRelation(use, LookUpRowsAsync) with
+        return CreateCachingRelation(source, LookUpRowsAsync) with
         {
-            Keys = use.Keys,
-            CountAsync = async () => IsCached ? 1 : await use.CountAsync(),
+            Keys = source.Keys,
+            CountAsync = async () => IsCached ? 1 : await source.CountAsync(),
         };
 
         async IAsyncEnumerable<object?[]> LookUpRowsAsync()
@@ -69,10 +70,10 @@ internal sealed class SharedRows
             if (byValue is null)
             {
                 byValue = new(RowEqualityComparer.Instance);
-                await FillIndexAsync(byValue, value);
+                await FillIndexAsync(byValue, rowValue);
             }
 
-            if (Planner.EvaluateOrNull(wanted, []) is { } item && byValue.TryGetValue([item], out var found))
+            if (Planner.EvaluateOrNull(lookupValue, []) is { } item && byValue.TryGetValue([item], out var found))
             {
                 foreach (var row in found)
                 {
@@ -130,6 +131,6 @@ internal sealed class SharedRows
         }
     }
 
-    /// <remarks>The holding is not released, because the rows are kept until the query ends.</remarks>
+    /// <remarks>The reservation is not disposed, because the rows are kept until the query ends.</remarks>
     private async Task LoadCacheAsync() => _cachedRows ??= await Parts.LoadAllRowsAsync(_rows, _run.Hold(), _run);
 }

@@ -6,13 +6,13 @@ namespace Milena.Sql.PullQueries;
 internal sealed partial class SourceRows
 {
     /// <summary>
-    /// A reader's column buffers may take the budget divided by this. A query that needs more reads rows.
+    /// A reader's column buffers may use at most 1/64 of the memory budget. A query that needs more reads row by row.
     /// </summary>
     private const int BufferBudgetDivisor = 64;
 
     /// <summary>
-    /// Formats with a schema registry are never read as batches: what their records mean, and whether they may be
-    /// decrypted, can change.
+    /// Whether the source can be read as batches. Formats that use a schema registry cannot, because the interpretation
+    /// of their records, and the permission to decrypt them, can change over time.
     /// </summary>
     private bool HasBatches
     {
@@ -39,16 +39,16 @@ internal sealed partial class SourceRows
         var range = GetRecordRange(pruner);
         var logs = _run.Topics.Logs!;
         var slots = MapColumnsToSlots();
-        int[] needed = [.. slots.Where(slot => slot >= 0).Distinct()];
-        var bufferBytes = (long)ChunkDecoder.BytesPerValue * ColumnBatch.MaxCount * (needed.Length + 1);
-        var needsRowDecoder = _source.Decoder is not null && needed.Length > 0;
+        int[] neededSlots = [.. slots.Where(slot => slot >= 0).Distinct()];
+        var bufferBytes = (long)ChunkDecoder.BytesPerValue * ColumnBatch.MaxCount * (neededSlots.Length + 1);
+        var needsRowDecoder = _source.Decoder is not null && neededSlots.Length > 0;
         if (needsRowDecoder || pruner.MayDrop || bufferBytes > _run.Topics.Memory.MaxBytes / BufferBudgetDivisor)
         {
             return RowBatch.Of(await ScanAsync(keepsPartitions, cancellation));
         }
 
         var plan = await logs.PlanAsync(_source, range, keepsPartitions, cancellation);
-        var scan = new ChunkScan(_source, needed, plan, logs, _functions.Dialect, _run);
+        var scan = new ChunkScan(_source, neededSlots, plan, logs, _functions.Dialect, _run);
         return
         [
             .. plan.Parts.Select(
@@ -90,7 +90,8 @@ internal sealed partial class SourceRows
         {
             learner?.ObserveChunk(chunk, slots);
             var from = 0;
-            // Irregular records interrupt the columnar rows. The empty entry at the end emits the last run of rows.
+            // Irregular records are those not stored as columns. They are emitted as row batches between the runs of
+            // columnar rows. The empty entry appended at the end flushes the last run.
             foreach (var (row, records) in chunk.Irregular.Append(new IrregularRecords(chunk.Count, [])))
             {
                 if (row > from)

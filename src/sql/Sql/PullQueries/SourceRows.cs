@@ -15,7 +15,7 @@ internal sealed partial class SourceRows
 {
     private const string TableScanSetting = "ksql.query.pull.table.scan.enabled";
 
-    /// <summary>What decoding allocates for a byte of a record, without and with collections.</summary>
+    /// <summary>Bytes allocated per record byte during decoding, for rows without and with collections.</summary>
     public const int FlatGrowth = 4, NestedGrowth = 32;
 
     private static readonly string[] WindowBounds = ["WINDOWSTART", "WINDOWEND"];
@@ -35,12 +35,12 @@ internal sealed partial class SourceRows
     private long? _estimatedCount;
 
     /// <param name="name">The name by which the query refers to the source.</param>
-    /// <param name="isFilledHere">Whether a query writes the source, and not another program.</param>
-    public SourceRows(Source source, string name, bool isFilledHere, FunctionCatalog functions, Run run)
+    /// <param name="isWrittenByQuery">Whether a query writes the source, and not another program.</param>
+    public SourceRows(Source source, string name, bool isWrittenByQuery, FunctionCatalog functions, Run run)
     {
         _source = source;
         _name = name;
-        _isWrittenByQuery = isFilledHere;
+        _isWrittenByQuery = isWrittenByQuery;
         _functions = functions;
         _run = run;
         _timeColumn = RowTime.Of(source);
@@ -94,7 +94,7 @@ internal sealed partial class SourceRows
 
         int AddHiddenColumn(string column, SqlType type)
         {
-            // A column of the source itself may be shown with the same name.
+            // Avoid a clash if one of the source's own columns has the same name in this dialect.
             var hidden = ToScopeColumn(new Column(column, type));
             if (IndexOf(hidden.Name) >= 0)
             {
@@ -132,9 +132,9 @@ internal sealed partial class SourceRows
         _indexKeys = new(() => new KeyFinder(_source, _name, conditions, _functions).FindForIndex());
     }
 
-    /// <summary>Lets the columns that the query does not name be null.</summary>
-    /// <param name="isNamed">Is first called when the whole query is planned.</param>
-    public void RestrictColumns(Func<string, bool> isNamed) => _isColumnUsed = isNamed;
+    /// <summary>Restricts decoding to the columns that the query uses. Other columns may be null.</summary>
+    /// <param name="isColumnUsed">Not called until planning of the whole query has finished.</param>
+    public void RestrictColumns(Func<string, bool> isColumnUsed) => _isColumnUsed = isColumnUsed;
 
     private static List<object?> ToHeaderStructs(StoredRecord record) =>
         [.. (record.Headers ?? []).Select(header => (object?)new object?[] { header.Key, header.Value })];
@@ -309,8 +309,8 @@ internal sealed partial class SourceRows
         }
     }
 
-    /// <param name="row">May have the values of a record that was left out.</param>
-    /// <returns>False where the record is not needed, cannot be read or has no time.</returns>
+    /// <param name="row">The row to fill. It may still hold values of a previously skipped record.</param>
+    /// <returns>False if the record is pruned, is unreadable, or has no valid time.</returns>
     private bool TryReadRow(
         in StoredRecord record, object?[] row, RowFormat keyFormat, RowFormat valueFormat, ScanPruner pruner)
     {

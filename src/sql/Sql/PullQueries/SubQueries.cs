@@ -139,12 +139,13 @@ internal sealed class SubQueries
     }
 
     /// <summary>
-    /// Each query of a WITH can have the one before as its subquery, so the parser's limits do not bound the stack that
-    /// they need.
+    /// Runs the subquery after checking for free stack. The parser's nesting limit is not enough, because each query of
+    /// a WITH clause can use the previous one as a subquery, nesting deeply at run time only.
     /// </summary>
     private SubQueryResult ExecuteWithStackCheck(Run.Holding reservation)
     {
-        // Two levels always fit. With what the runtime keeps free, these blocks hold the longest expression.
+        // The first two nesting levels always fit on the stack. Deeper levels require 8 free blocks of 64 KiB. Together
+        // with the runtime's own reserve, that is enough to evaluate the longest allowed expression.
         const int UncheckedLevels = 2, RequiredBlocks = 8;
         try
         {
@@ -163,7 +164,8 @@ internal sealed class SubQueries
     }
 
     /// <summary>
-    /// The runtime tells only whether 128 KiB are free, so this asks again behind each block of 64 KiB.
+    /// Whether the given number of 64 KiB blocks is free on the stack. The runtime can only report whether 128 KiB are
+    /// free, so this method allocates one block on the stack and repeats the check recursively.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoOptimization | MethodImplOptions.NoInlining)]
     private static bool HasFreeStack(int blocks)
@@ -178,7 +180,7 @@ internal sealed class SubQueries
         return block.IsEmpty || HasFreeStack(blocks - 1);
     }
 
-    /// <exception cref="SqlException">There are several rows, and one value is wanted.</exception>
+    /// <exception cref="SqlException">A scalar subquery returns more than one row.</exception>
     private async Task<SubQueryResult> ExecuteAsync(Run.Holding reservation)
     {
         var values = new List<object?>();
@@ -209,7 +211,7 @@ internal sealed class SubQueries
 
         public List<object?> Values => values;
 
-        /// <param name="cast">Takes a row with one of the values, and gives it the type of the comparison.</param>
+        /// <param name="cast">Casts a value, passed as a one-column row, to the type used for the comparison.</param>
         /// <returns>Null if a NULL makes the result unknown, as in three-valued logic.</returns>
         public bool? Contains(object? wanted, Compiled cast)
         {

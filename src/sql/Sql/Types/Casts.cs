@@ -12,7 +12,7 @@ internal static class Casts
 
     /// <summary>Finds the conversion between two types; null if there is none.</summary>
     /// <param name="from">Null for NULL.</param>
-    /// <param name="isExact">Whether the conversion throws instead of changing a number or a truth value.</param>
+    /// <param name="isExact">Whether a lossy conversion to a number or Boolean throws.</param>
     public static Func<object, object?>? Find(SqlType? from, SqlType to, bool isExact = false)
     {
         if (from is null || from == to)
@@ -116,7 +116,7 @@ internal static class Casts
 
     private static int CountIntegerDigits(DecimalType type) => type.Precision - type.Scale;
 
-    /// <summary>The type that values of both can have; null where there is none.</summary>
+    /// <summary>The common type to which both types can be converted; null if there is none.</summary>
     public static SqlType? Common(SqlType? first, SqlType? second)
     {
         if (first is null || second is null || first == second)
@@ -183,7 +183,7 @@ internal static class Casts
     /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
     public static object ParseDecimal(string text, DecimalType type) => Decimals.Fit(Decimals.Parse(text), type);
 
-    /// <summary>Also reserves memory for the text, in which each struct repeats the names of its fields.</summary>
+    /// <summary>Formats an array, map or struct, after reserving memory for the text and its repeated field names.</summary>
     public static string FormatCollection(object value, SqlType type)
     {
         Allocations.ReserveEncoding(value, type);

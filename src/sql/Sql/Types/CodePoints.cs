@@ -19,7 +19,7 @@ internal static class CodePoints
         return count;
     }
 
-    /// <summary>The characters from one index up to another, as far as the text has them.</summary>
+    /// <summary>Returns the code points in the range [from, to), clamped to the bounds of the text.</summary>
     public static string Substring(string text, long from, long to) =>
         to > from ? text[ToUtf16Index(text, from)..ToUtf16Index(text, to)] : "";
 

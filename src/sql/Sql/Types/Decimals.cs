@@ -11,18 +11,18 @@ internal sealed record WideDecimal(BigInteger Unscaled, int Scale)
     public override string ToString() => Decimals.Format(this, Scale);
 }
 
-/// <summary>Calculates with the values of DECIMAL, which have as many digits as their types say.</summary>
+/// <summary>Arithmetic on DECIMAL values, with the full precision of their SQL types.</summary>
 /// <remarks>
-/// A value is a <see cref="decimal"/> whenever that holds it exactly, and otherwise a <see cref="WideDecimal"/>. So
-/// common numbers are fast, and each number has one form, in which it is compared and stored. Methods also take ints
-/// and longs.
+/// A value is stored as a <see cref="decimal"/> ("narrow") if it fits exactly, and otherwise as a
+/// <see cref="WideDecimal"/>. Common numbers are therefore fast, and each number has a single representation for
+/// comparison and storage. The methods also accept ints and longs.
 /// </remarks>
 internal static class Decimals
 {
     /// <summary>The limit for the digits on each side of the point, which bounds the work for one number.</summary>
     public const int MaxDigits = 1000;
 
-    /// <summary>A <see cref="decimal"/> holds every number with so many digits.</summary>
+    /// <summary>Any number with at most this many digits fits into a <see cref="decimal"/>.</summary>
     private const int NarrowDigits = 28;
 
     private static readonly BigInteger MaxNarrow = (BigInteger)decimal.MaxValue;
@@ -120,7 +120,7 @@ internal static class Decimals
     {
         var format = count is { } digits ? $"E{Math.Clamp(digits, 1, NarrowDigits + 1) - 1}" : "R";
         var text = value.ToString(format, CultureInfo.InvariantCulture);
-        // In this range a decimal has space for all the digits that tell one DOUBLE from another.
+        // In this range, a decimal can hold all the digits that are needed to identify a DOUBLE.
         if (Math.Abs(value) is 0 or (> 1e-10 and < 7.9e28))
         {
             return decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
@@ -132,11 +132,11 @@ internal static class Decimals
     public static double ToDouble(object value) =>
         Convert.ToDouble(value is WideDecimal ? value.ToString() : value, CultureInfo.InvariantCulture);
 
-    /// <summary>The digits of a number at a scale. Halves are rounded away from zero.</summary>
+    /// <summary>Returns value × 10^scale as an integer. Halves are rounded away from zero.</summary>
     public static BigInteger Unscaled(object value, int scale) => Unscaled(value, scale, Rounding.HalfAway);
 
     /// <summary>
-    /// The digits without an exponent, and at least <paramref name="scale"/> of them behind the point.
+    /// Formats a number without an exponent, with at least <paramref name="scale"/> digits after the decimal point.
     /// </summary>
     public static string Format(object value, int scale)
     {
@@ -147,7 +147,7 @@ internal static class Decimals
 
         var places = Math.Max(Math.Min(scale, MaxDigits), Decompose(value).Scale);
         var unscaled = Unscaled(value, places);
-        // A short number such as 1e999 has a long text, which its caller copies again.
+        // Reserve memory, because a short literal such as 1e999 expands to a long text that the caller copies again.
         CallGuard.Reserve((int)Growth.Usual * (places + unscaled.GetBitLength()));
         var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(places + 1, '0');
         var sign = unscaled.Sign < 0 ? "-" : "";
@@ -191,7 +191,7 @@ internal static class Decimals
         return Of(unscaled, scale);
     }
 
-    /// <param name="places">How many digits stay behind the point; a negative number rounds before it.</param>
+    /// <param name="places">The decimal places to keep. A negative number rounds to tens, hundreds, and so on.</param>
     public static object Round(object value, int places, Rounding rounding)
     {
         if (places >= Decompose(value).Scale)
@@ -217,23 +217,23 @@ internal static class Decimals
         return Unscaled(left, scale).CompareTo(Unscaled(right, scale));
     }
 
-    /// <param name="sign">+, -, *, / or %.</param>
+    /// <param name="operation">+, -, *, / or %.</param>
     /// <param name="type">The type of the result. A quotient is rounded to its scale.</param>
     /// <param name="isRounded">
     /// Whether two <see cref="decimal"/> operands give a result that is rounded to 28 digits.
     /// </param>
     /// <exception cref="ArithmeticException">The result does not fit the type, or the divisor is zero.</exception>
-    public static object Calculate(string sign, object left, object right, DecimalType type, bool isRounded = false)
+    public static object Calculate(string operation, object left, object right, DecimalType type, bool isRounded = false)
     {
-        if (left is decimal x && right is decimal y && (isRounded || CanCalculateAsDecimal(sign, x, y, type)))
+        if (left is decimal x && right is decimal y && (isRounded || CanCalculateAsDecimal(operation, x, y, type)))
         {
-            return Fit(CalculateNarrow(sign, x, y), type);
+            return Fit(CalculateNarrow(operation, x, y), type);
         }
 
-        return Fit(CalculateWide(sign, left, right, quotientScale: Math.Min(type.Scale, MaxDigits)), type);
+        return Fit(CalculateWide(operation, left, right, quotientScale: Math.Min(type.Scale, MaxDigits)), type);
     }
 
-    private static decimal CalculateNarrow(string sign, decimal left, decimal right) => sign switch
+    private static decimal CalculateNarrow(string operation, decimal left, decimal right) => operation switch
     {
         "+" => left + right,
         "-" => left - right,
@@ -242,14 +242,14 @@ internal static class Decimals
         _ => left % right,
     };
 
-    private static object CalculateWide(string sign, object left, object right, int quotientScale)
+    private static object CalculateWide(string operation, object left, object right, int quotientScale)
     {
         var (leftUnscaled, leftScale) = Decompose(left);
         var (rightUnscaled, rightScale) = Decompose(right);
         var commonScale = Math.Max(leftScale, rightScale);
         var leftAligned = leftUnscaled * PowerOfTen(commonScale - leftScale);
         var rightAligned = rightUnscaled * PowerOfTen(commonScale - rightScale);
-        switch (sign)
+        switch (operation)
         {
             case "+":
                 return Of(leftAligned + rightAligned, commonScale);
@@ -269,21 +269,21 @@ internal static class Decimals
     /// <summary>
     /// Whether a <see cref="decimal"/> has space for the result. Otherwise its operators round silently.
     /// </summary>
-    private static bool CanCalculateAsDecimal(string sign, decimal left, decimal right, DecimalType type)
+    private static bool CanCalculateAsDecimal(string operation, decimal left, decimal right, DecimalType type)
     {
         if (type.Precision <= NarrowDigits)
         {
             return true;
         }
 
-        if (sign == "/" || type.Scale >= NarrowDigits)
+        if (operation == "/" || type.Scale >= NarrowDigits)
         {
             return false;
         }
 
         // A product has as many integer digits as both operands together.
         var availableDigits = NarrowDigits - 1 - type.Scale;
-        var digitsPerOperand = sign == "*" ? availableDigits / 2 : availableDigits;
+        var digitsPerOperand = operation == "*" ? availableDigits / 2 : availableDigits;
         var limit = NarrowPowers[digitsPerOperand];
         return Math.Abs(left) < limit && Math.Abs(right) < limit;
     }
@@ -343,9 +343,9 @@ internal enum Rounding
     Floor,
     Ceiling,
 
-    /// <summary>To the nearest number, and a half to the larger one.</summary>
+    /// <summary>To the nearest number; ties go toward positive infinity.</summary>
     HalfUp,
 
-    /// <summary>To the nearest number, and a half away from zero.</summary>
+    /// <summary>To the nearest number; ties go away from zero.</summary>
     HalfAway,
 }

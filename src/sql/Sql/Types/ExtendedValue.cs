@@ -1,10 +1,11 @@
 namespace Milena.Sql.Types;
 
 /// <summary>
-/// A dialect's form for a value that the form of records cannot hold, such as a time with microseconds.
+/// A dialect-specific value that the standard representation of its SQL type cannot hold, such as a time with
+/// microseconds.
 /// </summary>
 internal abstract record ExtendedValue
 {
-    /// <param name="other">A value of the same type, in either form.</param>
+    /// <param name="other">A value of the same SQL type, in the standard or the extended representation.</param>
     public abstract int CompareTo(object other);
 }

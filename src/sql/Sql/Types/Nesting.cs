@@ -1,20 +1,20 @@
 namespace Milena.Sql.Types;
 
 /// <summary>
-/// Limits the nesting of types. Results describe types in JSON, which clients read up to 64 levels deep. The result
-/// itself needs 7 of these levels.
+/// Limits the nesting depth of types. Responses describe types in JSON, and clients parse at most 64 levels of JSON.
+/// The response itself uses 7 levels, which leaves 57 for a type.
 /// </summary>
 internal static class Nesting
 {
     public const int MaxDepth = 57;
 
-    /// <summary>The levels of JSON between the description of a STRUCT and those of its fields' types.</summary>
+    /// <summary>The number of JSON levels that each STRUCT adds to a type's description.</summary>
     public const int OfStruct = 3;
 
     private const int MaxComputedDepth = 400;
     private const int MaxComputedParts = 100_000;
 
-    /// <summary>The levels of JSON within the description of a type.</summary>
+    /// <summary>The nesting depth of a type's JSON description.</summary>
     public static int GetDepth(SqlType type) => type switch
     {
         ArrayType array => 1 + GetDepth(array.Item),
@@ -38,8 +38,8 @@ internal static class Nesting
     }
 
     /// <summary>
-    /// Limits a type that a query computes. Each query of a WITH can wrap or double the values of the one before, so
-    /// the parser's limits do not bound it, and values are compared and written recursively.
+    /// Limits the depth and size of a type that a query computes, because values are compared and written recursively.
+    /// The parser's limits are not enough: each query of a WITH clause can nest or duplicate the previous one's values.
     /// </summary>
     /// <exception cref="SqlException">The type is too deep or too large.</exception>
     public static SqlType CheckComputedType(SqlType type)

@@ -48,7 +48,8 @@ internal abstract record SqlType
     };
 
     /// <summary>
-    /// Each simple type has one instance. Formats compare types for each value, so equality does not compare the names.
+    /// A primitive type. Each has a single instance and uses reference equality, which must be fast because formats
+    /// compare types for every value.
     /// </summary>
     private sealed record Simple(string Name) : SqlType
     {

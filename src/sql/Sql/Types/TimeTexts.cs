@@ -4,11 +4,14 @@ using System.Text.RegularExpressions;
 namespace Milena.Sql.Types;
 
 /// <summary>
-/// Dates and times as statements write them, whole or in part: 2026, 2026-05, 2026-05-01T12:30, with a zone or without.
+/// Parses and formats dates and times. Input may be partial (2026, 2026-05, 2026-05-01T12:30) and may have a UTC offset.
 /// </summary>
 internal static partial class TimeTexts
 {
-    /// <summary>The calendar repeats after 400 years, so a year that .NET lacks is moved by whole eras.</summary>
+    /// <summary>
+    /// The Gregorian calendar repeats every 400 years (an era). A year outside .NET's range is shifted into range by
+    /// whole eras.
+    /// </summary>
     private const int EraYears = 400;
     private const int EraDays = 146_097;
     private const int EraBaseYear = 2000;
@@ -26,7 +29,7 @@ internal static partial class TimeTexts
         return string.Create(CultureInfo.InvariantCulture, $"{sign}{year:0000}-{date:MM-dd}");
     }
 
-    /// <summary>Seconds are left out where they are 0, and milliseconds always. The end of the day is 24:00.</summary>
+    /// <summary>Formats a time as HH:mm:ss, or as HH:mm if the seconds are 0. The end of the day is 24:00.</summary>
     public static string FormatTime(int ms)
     {
         var sign = ms < 0 ? "-" : "";
@@ -132,6 +135,7 @@ internal static partial class TimeTexts
         return (text[..signIndex], new TimeSpan(hours, minutes, 0) * sign);
     }
 
+    /// <summary>Matches a leading year that .NET cannot parse: a signed year, or the year 0000.</summary>
     [GeneratedRegex("^([+-][0-9]{4,9}|0000)(?=-)")]
     private static partial Regex FarYear();
 }

@@ -18,8 +18,8 @@ internal static class Values
         _ when type == SqlType.Timestamp => TimeTexts.FormatTimestamp((long)value),
         _ when type == SqlType.Bytes => Convert.ToBase64String((byte[])value),
         DecimalType decimalType when value is WideDecimal => Decimals.Format(value, decimalType.Scale),
-        // A decimal is not padded beyond the zeros that it has space for: this text may be a key that earlier versions
-        // have stored.
+        // A System.Decimal is not padded to the type's scale, because this text may have to match a key that an earlier
+        // version stored.
         DecimalType => Decimals.Format(value, 0),
         ArrayType array => $"[{string.Join(", ", FormatItems((IList)value, array))}]",
         MapType map => $"{{{string.Join(", ", FormatEntries((IDictionary<object, object?>)value, map))}}}",

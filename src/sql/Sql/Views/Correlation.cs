@@ -4,11 +4,11 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Turns a subquery that depends on the outer row into one side of a join.</summary>
+/// <summary>Decorrelates a subquery: turns a subquery that depends on the outer row into one side of a join.</summary>
 /// <remarks>
-/// The conditions in the subquery's WHERE that name outer columns become join conditions. The inner values that they
-/// need are carried through its grouping, windows and LIMIT as additional keys, and become hidden columns after its
-/// results.
+/// Conditions in the subquery's WHERE that reference outer columns become join conditions. The inner values that those
+/// conditions need are carried through the subquery's grouping, window functions and LIMIT as additional keys, and are
+/// appended to its result as hidden columns.
 /// </remarks>
 internal sealed class Correlation(Scope outer, ViewContext context)
 {
@@ -27,7 +27,8 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     private List<Expression> Conditions { get; } = [];
 
     /// <summary>
-    /// Whether each outer row matches one value of <see cref="Carried"/>, so that the subquery may group by them.
+    /// Whether inner and outer values are related only by equalities. Each outer row then matches a single combination
+    /// of the <see cref="Carried"/> values, so the subquery can group by those values.
     /// </summary>
     public bool IsByEquality { get; private set; } = true;
 
@@ -37,7 +38,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     /// </summary>
     public object?[]? Default { get; set; }
 
-    /// <summary>Takes a condition over if it names an outer column.</summary>
+    /// <summary>Turns a condition into a join condition if it references an outer column.</summary>
     public bool TryTakeCondition(Expression condition, Scope inner)
     {
         if (!Names.GetColumnReferences(condition).Exists(column => IsOuterColumn(column, inner)))
@@ -61,7 +62,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     }
 
     /// <summary>The conditions of the join.</summary>
-    /// <param name="arguments">What the outer rows have for <see cref="Arguments"/>.</param>
+    /// <param name="arguments">The expressions over the outer rows that supply <see cref="Arguments"/>.</param>
     public List<Expression> GetJoinConditions(IReadOnlyList<Expression> arguments)
     {
         return Conditions.ConvertAll(condition => condition.ReplaceColumns(ReplacePlaceholder));
@@ -101,7 +102,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
             return false;
         }
 
-        // The inner value is grouped as the comparison sees it: a cast may make different values equal.
+        // Group by the inner value after the comparison's cast, because the cast may make different values equal.
         var (innerKey, _) = hashKeys;
         var groupedValue = innerKey.Type == compiledInner.Type ? innerValue : new Cast(innerValue, innerKey.Type!);
         Conditions.Add(new Binary("=", RewriteForJoin(outerValue, inner), AddCarriedColumn(groupedValue, inner)));

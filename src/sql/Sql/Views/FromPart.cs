@@ -12,7 +12,7 @@ internal sealed record FromPart(
     /// <summary>Set if the part has its own join implementation, because it is lateral or constant.</summary>
     public Lateral? Lateral { get; init; }
 
-    /// <summary>Whether <see cref="Plan"/> works too, although there is a <see cref="Lateral"/>.</summary>
+    /// <summary>Whether the rows are constant. <see cref="Plan"/> is then usable even if <see cref="Lateral"/> is set.</summary>
     public bool IsConstant { get; init; }
 
     /// <summary>Set for inner joins, whose members may be joined in any order.</summary>
@@ -26,13 +26,13 @@ internal sealed record FromPart(
         Names.GetColumnReferences(condition) is { Count: > 0 } columns && columns.TrueForAll(Scope.HasColumn);
 }
 
-/// <summary>Joins a part of FROM that depends on the rows before it, or that is small and constant.</summary>
-/// <param name="Arguments">The columns of those rows that it needs.</param>
-/// <param name="Join">Takes those rows, the join conditions, and whether unmatched rows are kept.</param>
+/// <summary>The join implementation for a FROM item that depends on the items to its left, or is small and constant.</summary>
+/// <param name="Arguments">The columns of the left side that the item reads.</param>
+/// <param name="Join">Takes the left side, the join conditions, and whether unmatched left rows are kept.</param>
 internal sealed record Lateral(
     IReadOnlyList<Expression> Arguments, Func<ViewNode, List<Expression>, bool, ViewNode> Join)
 {
-    /// <summary>For a subquery that reads sources.</summary>
+    /// <summary>Creates the join for a lateral subquery that reads streams or tables.</summary>
     public static Lateral ForSubquery(ViewNode rows, Correlation correlation, ViewContext context) =>
         new(correlation.Arguments, (left, on, keepsLeft) =>
         {
@@ -40,14 +40,9 @@ internal sealed record Lateral(
             var selectable = (IReadOnlyList<ScopeColumn>)[.. left.Selectable, .. rows.Selectable];
             if (correlation.Default is not { } defaults)
             {
-                return new JoinStep(
-                    left,
-                    rows,
-                    [.. correlationConditions, .. on],
-                    keepsLeft,
-                    keepsRight: false,
-                    context).CreateJoinNode(
-                        selectable);
+                var plainJoin = new JoinStep(
+                    left, rows, [.. correlationConditions, .. on], keepsLeft, keepsRight: false, context);
+                return plainJoin.CreateJoinNode(selectable);
             }
 
             if (keepsLeft && on.Count > 0)
@@ -61,7 +56,7 @@ internal sealed record Lateral(
             return join.CreateJoinNode(selectable, defaultRow).Where(on, context);
         });
 
-    /// <summary>For rows that are computed from some values, and need no state.</summary>
+    /// <summary>Creates a stateless join for rows that are computed from the left row, as with UNNEST.</summary>
     public static Lateral ForComputedRows(
         Scope scope, IReadOnlyList<Expression> arguments, Func<object?[], List<object?[]>> read, ViewContext context) =>
         new(arguments, (left, on, keepsLeft) =>

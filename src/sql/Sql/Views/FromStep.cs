@@ -21,7 +21,7 @@ internal sealed class FromStep(
         return ApplyConditions(from, ResolveConditions(Names.SplitConjunction(query.Where), from.Scope, correlation));
     }
 
-    /// <summary>Replaces subqueries, and the names of sources that stand for their rows.</summary>
+    /// <summary>Resolves subqueries, and whole-row references such as t in <c>row_to_json(t)</c>.</summary>
     public Expression Resolve(Expression expression, Scope scope) => expression.ReplaceColumns(part =>
     {
         if (part is SubQuery query && QueryParts.ReadsSources(query))
@@ -43,7 +43,7 @@ internal sealed class FromStep(
         if (resolved is ColumnReference unknown && context.Functions.Dialect.Rules.HasStandardGroups
             && context.OuterScopes.Any(outer => outer.HasColumn(unknown)))
         {
-            // Throws, because the name is an outer column's, which HAVING must not take for an alias.
+            // This call throws. The name refers to an outer column, and HAVING must not mistake it for a select alias.
             scope.Find(unknown);
         }
 
@@ -83,7 +83,7 @@ internal sealed class FromStep(
 
         foreach (var column in conditions.SelectMany(Names.GetColumnReferences))
         {
-            // Throws for a column of an outer query. No part of FROM would apply its condition.
+            // Throws if an outer query's column remains. Otherwise no part of FROM would ever apply that condition.
             scope.Find(column);
         }
 
@@ -146,7 +146,7 @@ internal sealed class FromStep(
         return OuterJoins.Of(left, right, join.Kind, on, context);
     }
 
-    /// <summary>ksqlDB's WITHIN as a condition.</summary>
+    /// <summary>Translates ksqlDB's WITHIN clause into a BETWEEN condition on ROWTIME.</summary>
     private static IEnumerable<Expression> TranslateWithinClause(JoinClause join, FromPart left, FromPart right)
     {
         static ColumnReference FindRowTime(FromPart side)
@@ -170,33 +170,34 @@ internal sealed class FromStep(
         return [new Between(FindRowTime(right), earliest, latest)];
     }
 
-    /// <param name="before">The columns of the sources before it.</param>
-    private FromPart PlanItem(SourceReference reference, Scope before)
+    /// <param name="precedingColumns">The columns of the sources that precede this item in FROM.</param>
+    private FromPart PlanItem(SourceReference reference, Scope precedingColumns)
     {
         if (reference.Joined is { } joined)
         {
             if (reference.Alias is null)
             {
-                return PlanJoins(joined.From, joined.Joins, null);
+                return PlanJoins(joined.From, joined.Joins, correlation: null);
             }
 
             // A join in parentheses with an alias counts as a subquery.
             var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
-            var subquery =
-                new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
+            var branch = new QueryBranch(SetOperator.UnionAll, select, Nested: null);
+            var subquery = new QueryExpression(With: [], [branch], OrderBy: [], Limit: null, Offset: null);
             return PlanItem(reference with { Joined = null, Query = subquery }, new Scope([]));
         }
 
         var name = reference is { Query: null, Values: null, IsNone: false } ? reference.Known : reference.Alias;
+        // An unnamed item needs a unique name. The generated column is used only for its name.
         name ??= context.NewColumn(SqlType.Boolean).Name;
         if (!QueryParts.ReadsSources(reference))
         {
-            return PlanComputedItem(reference, name, before);
+            return PlanComputedItem(reference, name, precedingColumns);
         }
 
         if (reference.Query is { } query)
         {
-            var correlation = reference.IsLateral ? new Correlation(before, context) : null;
+            var correlation = reference.IsLateral ? new Correlation(precedingColumns, context) : null;
             var rows = ApplyAliases(PlanSubquery(query, correlation), name, reference);
             var lateral = correlation is { Arguments.Count: > 0 }
                 ? Lateral.ForSubquery(rows, correlation, context)
@@ -249,7 +250,7 @@ internal sealed class FromStep(
     private ViewNode ApplyAliases(ViewNode node, string name, SourceReference reference)
     {
         var names = ApplyAliases(ViewPlanner.ToEmptyRelation(node), name, reference);
-        // A star shows the columns that have a label.
+        // SELECT * includes every column that has a label, so remove the labels of hidden columns.
         return node.WithColumnNames(
             [
                 .. names.Scope.Columns.Select(
@@ -259,9 +260,9 @@ internal sealed class FromStep(
     }
 
     /// <summary>A part that reads no source, such as VALUES or UNNEST. It is evaluated as in a pull query.</summary>
-    private FromPart PlanComputedItem(SourceReference reference, string name, Scope before)
+    private FromPart PlanComputedItem(SourceReference reference, string name, Scope precedingColumns)
     {
-        var outer = new OuterColumns(before, null);
+        var outer = new OuterColumns(precedingColumns, null);
         Relation rows;
         if (reference.IsNone)
         {
@@ -282,7 +283,7 @@ internal sealed class FromStep(
             lock (gate)
             {
                 outer.Values = arguments;
-                // Nothing in it reads a topic, so this does not block.
+                // These rows are computed without reading a topic, so the enumeration does not block.
                 return [.. rows.Read().ToBlockingEnumerable()];
             }
         }

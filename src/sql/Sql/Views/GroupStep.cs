@@ -20,7 +20,7 @@ internal sealed class GroupStep
         ViewContext context)
     {
         _context = context;
-        // The aggregation of pull queries names the result's columns, and rewrites expressions over them.
+        // Reuse the pull query aggregation only to name the result columns and to rewrite expressions over them.
         var pullAggregation = new HashAggregation(
             ViewPlanner.ToEmptyRelation(input), groups, outputs, query, context.Functions, context.Run);
         Rewrite = pullAggregation.Rewrite;
@@ -43,15 +43,15 @@ internal sealed class GroupStep
         }
 
         (rows, var marker) = AddRowsForEmptyGroups(rows, FindEmptySets(query, key), key);
-        // A projection of its own lets the aggregation store only the columns that it needs.
+        // Insert a separate projection, so that the aggregation stores only the columns that it needs.
         rows = rows.WithColumns(Array.Empty<RowValue>(), context).Node;
 
-        var running = calls.Select((call, index) => PlanCall((Call)call, rows, index)).ToArray();
-        _aggregator = new RowAggregator(key, running, marker, context.Codec);
+        var runningCalls = calls.Select((call, index) => PlanCall((Call)call, rows, index)).ToArray();
+        _aggregator = new RowAggregator(key, runningCalls, marker, context.Codec);
         rows.MarkNeeded(marker < 0 ? key : [.. key, marker]);
         var columns = pullAggregation.Rows.Scope.Columns;
         var aggregated = Aggregate(
-            title, rows, key, running, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
+            title, rows, key, runningCalls, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
 
         var groupValues = Enumerable.Range(0, groups.Count).Select(aggregated.GetColumnValue);
         var callValues = Enumerable.Range(key.Length, calls.Count).Select(aggregated.GetColumnValue);
@@ -78,8 +78,8 @@ internal sealed class GroupStep
     }
 
     /// <summary>
-    /// Aggregates with functions that the planner has chosen. Rows have the key's columns, and then those of the
-    /// results.
+    /// Creates an aggregation node from calls that are already planned. Its rows have the key columns followed by the
+    /// result columns.
     /// </summary>
     public static ViewNode Aggregate(
         string title, ViewNode input, int[] key, RunningCall[] calls, RowAggregator aggregator, ViewContext context,
@@ -186,8 +186,8 @@ internal sealed class GroupStep
             return new RunningCall(running, aggregation.Arguments, filter);
         }
 
-        // A removal may name another of several equal values, such as 1.0 for 1.00, which a multiset of them would not
-        // find.
+        // With DISTINCT, the removed value may be equal but not identical to the added one, such as 1.0 and 1.00. A
+        // function that stores its values would not find it, so only counts and integer sums run incrementally.
         if (running is not (RunningCount or RunningIntegerSum))
         {
             return null;
@@ -284,10 +284,10 @@ internal sealed class GroupStep
     }
 
     /// <summary>
-    /// A group without grouping expressions has a result even without rows. A constant row, which no function sees,
-    /// keeps it.
+    /// An aggregation without grouping expressions must produce a result even for empty input. This adds a constant
+    /// placeholder row that keeps each such group alive, and that the aggregate functions ignore.
     /// </summary>
-    /// <returns>The rows, and the column that is null in the constant ones; -1 if there are none.</returns>
+    /// <returns>The rows, and the index of a marker column that is null in placeholder rows; -1 if none are added.</returns>
     private (ViewNode, int) AddRowsForEmptyGroups(ViewNode input, List<long?> sets, int[] key)
     {
         if (sets.Count == 0)
@@ -295,9 +295,9 @@ internal sealed class GroupStep
             return (input, -1);
         }
 
-        object isRow = true;
+        object realRowMarker = true;
         var (marked, marker) = input.WithColumns(
-            [new RowValue(new Compiled(SqlType.Boolean, _ => isRow), [])], _context);
+            [new RowValue(new Compiled(SqlType.Boolean, _ => realRowMarker), [])], _context);
         var constants = sets.ConvertAll(set =>
         {
             var row = new object?[marked.Width];

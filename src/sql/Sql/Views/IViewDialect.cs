@@ -29,16 +29,17 @@ internal interface IViewDialect
     /// <summary>Whether a text, if it is read as a time, depends on the clock.</summary>
     bool IsRelativeTime(string text) => false;
 
-    /// <summary>Finds the time that an expression rounds or shifts.</summary>
+    /// <summary>Recognizes an expression that rounds or shifts a time.</summary>
     /// <returns>
-    /// That operand, and by how many milliseconds the result can be earlier; null for any other expression.
+    /// The time operand, and the most milliseconds by which the result can precede it; null for other expressions.
     /// </returns>
     (Expression Time, long EarlierMs)? FindShift(Expression expression, Scope scope) => null;
 
-    /// <summary>Whether one of the dialect's own functions returns rows.</summary>
+    /// <summary>Whether the call is to one of the dialect's set-returning functions.</summary>
     bool IsSet(Call call) => false;
 
-    /// <returns>The type is that of one row's value, and the value a sequence of them.</returns>
+    /// <summary>Compiles a call to a set-returning function.</summary>
+    /// <returns>An expression that evaluates to a sequence. Its declared type is the element type.</returns>
     Compiled CompileSet(Call call, Scope scope, FunctionCatalog functions) =>
         throw new InvalidOperationException($"{call.Name} returns no rows.");
 
@@ -56,9 +57,9 @@ internal interface IViewDialect
 }
 
 /// <summary>Window functions that one step computes.</summary>
-/// <param name="Calls">Their indexes among the planned calls, with the types of their results.</param>
-/// <param name="ResultsOf">Makes their results of a value of the window.</param>
-/// <param name="ReadsAll">Whether a change computes its whole partition again.</param>
+/// <param name="Calls">Each function's index among the planned calls, and its result type.</param>
+/// <param name="ResultsOf">Converts an output value of <paramref name="Window"/> to the functions' results.</param>
+/// <param name="ReadsAll">Whether every change causes its whole partition to be recomputed.</param>
 internal sealed record WindowStep(
     IReadOnlyList<(int Index, SqlType Type)> Calls,
     RowWindow<object?[], object?[]> Window,

@@ -5,8 +5,8 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Views;
 
 /// <summary>
-/// Inner and cross joins. Each member is joined where an equality connects it with those before, if there is such an
-/// order.
+/// Plans inner and cross joins. Where possible, members are ordered so that each is joined to the preceding ones by an
+/// equality, which avoids cross products.
 /// </summary>
 internal static class InnerJoins
 {
@@ -43,7 +43,8 @@ internal static class InnerJoins
             remaining.Remove(next);
             if (next.Lateral is { } lateral)
             {
-                rows = lateral.Join(rows, TakeJoinConditions(rows.Scope, next.Scope), false);
+                const bool KeepsUnmatchedRows = false;
+                rows = lateral.Join(rows, TakeJoinConditions(rows.Scope, next.Scope), KeepsUnmatchedRows);
             }
             else
             {

@@ -6,6 +6,10 @@ using Milena.Streams;
 namespace Milena.Sql.Views;
 
 /// <summary>Plans a join of two steps: by their join keys, and by time ranges where a condition bounds them.</summary>
+/// <remarks>
+/// A column "follows event time" if it is derived from a stream's timestamp. Its slack is how far its value can lag
+/// behind that timestamp (see <see cref="ColumnFact"/>). With such a column in the key, old state can be discarded.
+/// </remarks>
 internal sealed class JoinStep
 {
     private const long MinBucketMs = 1000;
@@ -114,13 +118,13 @@ internal sealed class JoinStep
     }
 
     /// <summary>The matching pairs, and the unmatched rows of the outer sides.</summary>
-    /// <param name="noRight">The right columns of an unmatched left row; null for nulls.</param>
-    public ViewNode CreateJoinNode(IReadOnlyList<ScopeColumn> selectable, object?[]? noRight = null)
+    /// <param name="rightPadding">The right-side values for an unmatched left row. Defaults to all nulls.</param>
+    public ViewNode CreateJoinNode(IReadOnlyList<ScopeColumn> selectable, object?[]? rightPadding = null)
     {
         var left = _left;
         var right = _right;
-        var noLeft = new object?[left.Width];
-        noRight ??= new object?[right.Width];
+        var leftPadding = new object?[left.Width];
+        rightPadding ??= new object?[right.Width];
         var isInnerJoin = !left.IsKept && !right.IsKept;
         return new ViewNode($"{KindName} join{_detail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
         {
@@ -133,8 +137,8 @@ internal sealed class JoinStep
             OnNeed = RequireColumn,
             Build = (topology, _) =>
             {
-                Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => ConcatRows(row, noRight) : null;
-                Func<object?[], object?[]>? padRightRow = right.IsKept ? row => ConcatRows(noLeft, row) : null;
+                Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => ConcatRows(row, rightPadding) : null;
+                Func<object?[], object?[]>? padRightRow = right.IsKept ? row => ConcatRows(leftPadding, row) : null;
                 var joined = GroupByJoinKey(topology, left)
                     .Join(GroupByJoinKey(topology, right), ConcatRows, CreateResidualTest(), padLeftRow, padRightRow);
                 joined = AddRowsWithNullKey(topology, joined, left, padLeftRow);
@@ -183,7 +187,9 @@ internal sealed class JoinStep
         return true;
     }
 
-    /// <summary>Null equals nothing, so rows with a null in their key need no state.</summary>
+    /// <summary>
+    /// Adds an outer side's rows that have a null join key. Such rows can never match, so they bypass the join's state.
+    /// </summary>
     private static KRelation<object?[]> AddRowsWithNullKey(
         ViewTopology topology, KRelation<object?[]> joined, Side side, Func<object?[], object?[]>? padUnmatched)
     {
@@ -200,7 +206,7 @@ internal sealed class JoinStep
         .Where(key => Array.TrueForAll(key.Columns, column => column < side.Width))
         .Select(key => new UniqueKey(Array.ConvertAll(key.Columns, column => column + offset), IsEnforced: false));
 
-    /// <summary>The comparisons among the conditions, each as "low is at most high".</summary>
+    /// <summary>Normalizes a comparison to pairs of expressions in which Low is at most High.</summary>
     private static IEnumerable<(Expression Low, Expression High)> GetBounds(Expression condition) => condition switch
     {
         Between range => [(range.Low, range.Value), (range.Value, range.High)],
@@ -262,7 +268,10 @@ internal sealed class JoinStep
         };
     }
 
-    /// <summary>A row changes as long as its key does, so only the key's columns still follow event time.</summary>
+    /// <summary>
+    /// A joined row can change for as long as records with its join key arrive. After the join, therefore, only the
+    /// key columns still follow event time.
+    /// </summary>
     private IEnumerable<ColumnFact> GetColumnFacts(Side side, bool isPadded)
     {
         return Enumerable.Range(0, side.Width).Select(column => new ColumnFact(FindSlackMs(column)));
@@ -284,8 +293,8 @@ internal sealed class JoinStep
     }
 
     /// <summary>
-    /// A side's unique key stays unique if the other side is unique by the join key. A unique key of each side together
-    /// is always unique.
+    /// A side's unique key stays unique if the other side has at most one row per join key. The combination of one
+    /// unique key from each side is always unique.
     /// </summary>
     private List<UniqueKey> DeriveUniqueKeys()
     {
@@ -312,8 +321,9 @@ internal sealed class JoinStep
     }
 
     /// <summary>
-    /// If a time of one side must lie between two of the other, adds a bucket of time to the key, so that past buckets
-    /// can close. A row of the other side goes to each bucket that its range touches.
+    /// Handles an interval join, where a time of the point side must lie between two times of the range side. Adds a
+    /// time bucket to the join key, so that the state of past buckets can be discarded. Each row of the range side is
+    /// copied to every bucket that its range overlaps.
     /// </summary>
     private (Side Point, Side Range, Closing Closing)? TryAddTimeBuckets(
         Side point, Side range, List<Expression> conditions)
@@ -325,7 +335,8 @@ internal sealed class JoinStep
 
         var (time, low, high) = timeRange;
 
-        // Slack says only how early a time can be. The end of a window has none, and can be a whole window later.
+        // Estimate the range's length. Slack only bounds how early a time can be: a window's end has no slack, yet can
+        // be a whole window later. So the bucket size also takes the longest time shift in the query into account.
         var rangeMs = Math.Max(low.Fact.SlackMs!.Value - high.Fact.SlackMs!.Value, high.Fact.SlackMs.Value);
         var bucketMs = Math.Max(Math.Max(MinBucketMs, rangeMs), _context.LongestShiftMs / BucketsPerShift);
         var slackMs = Math.Max(time.Fact.SlackMs!.Value, low.Fact.SlackMs.Value) + (2 * bucketMs);
@@ -414,7 +425,9 @@ internal sealed class JoinStep
         return value.Fact.SlackMs is null ? null : value;
     }
 
-    /// <param name="Width">The columns that are in the result. The node has those of computed keys behind them.</param>
+    /// <summary>One input of the join.</summary>
+    /// <param name="Width">The number of columns that appear in the result. Computed key columns follow them.</param>
+    /// <param name="IsKept">Whether this side's unmatched rows appear in the result, as in an outer join.</param>
     private sealed record Side(ViewNode Node, int[] Key, int Width, bool IsKept)
     {
         public Side((ViewNode Node, int[] Key) keyed, int width, bool isKept)

@@ -5,9 +5,10 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Views;
 
 /// <summary>
-/// A subquery in an expression. It stands there as a placeholder, until a join adds its value to the rows.
+/// A subquery in an expression of a view. The expression holds a placeholder until a join has added the subquery's value
+/// to the rows as a column.
 /// </summary>
-/// <param name="rows">Its result column, and the hidden ones of its correlation.</param>
+/// <param name="rows">The planned subquery: its result column, followed by the hidden correlation columns.</param>
 internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlation correlation, ViewContext context)
 {
     /// <param name="value">The left operand of IN.</param>
@@ -16,7 +17,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     {
         if (query.Kind == SubQueryKind.Array)
         {
-            // The parser makes an array of the subqueries of these comparisons too.
+            // The parser also represents the subqueries of ANY, ALL and multi-column IN as arrays.
             throw ViewContext.CreateUnsupportedError(
                 "ARRAY(SELECT …), or a subquery behind ANY, ALL or the IN of several columns",
                 "Use EXISTS, or select array_agg, min or max.");
@@ -40,7 +41,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         && expression.All.Any(part => part is Computed computed && context.Subqueries.ContainsKey(computed.Text));
 
     /// <summary>Joins the subqueries of some expressions, and replaces their placeholders.</summary>
-    /// <param name="isCondition">Whether null and false mean the same for a whole expression.</param>
+    /// <param name="isCondition">Whether the expressions are filters, for which null is equivalent to false.</param>
     public static ViewNode JoinSubqueries(
         ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
     {
@@ -119,7 +120,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         ViewNode input, ViewNode inner, List<Expression> on, Expression operand, bool isCondition)
     {
         var item = RowSteps.ToReference(inner.Scope.Columns[0]);
-        // Removing duplicates keeps further copies of an item from touching the outer rows.
+        // Remove duplicates, so that another copy of an item does not cause the outer rows to be evaluated again.
         var items = inner.Keys.Count > 0 ? inner : RemoveDuplicateRows(inner);
         (input, var found) = AddSemiJoin(input, items, [.. on, new Binary("=", operand, item)]);
         if (isCondition || !context.Functions.Dialect.Rules.HasThreeValuedLogic)
@@ -156,8 +157,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         return new Binary("OR", isValueNull, isItemNull);
     }
 
-    /// <summary>At most two rows for each outer row, whose first column says whether an item is null.</summary>
-    /// <remarks>They change far less often than the items.</remarks>
+    /// <summary>Replaces each item with an is-null flag and removes duplicates, leaving at most two rows per key.</summary>
+    /// <remarks>The flags change far less often than the items, so they are cheaper to join.</remarks>
     private ViewNode ReduceToNullFlags(ViewNode inner)
     {
         var isNull = new RowValue(new Compiled(SqlType.Boolean, row => row[0] is null), [0]);
@@ -168,7 +169,8 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
 
     private (ViewNode, Expression) AddSemiJoin(ViewNode input, ViewNode inner, List<Expression> on)
     {
-        // With one row for each key, only the first and the last inner row of a key touch the outer rows.
+        // Reduce the inner side to one row per key. The outer rows are then updated only when a key gains its first
+        // inner row or loses its last.
         if (kind == SubQueryKind.Exists && correlation.IsByEquality)
         {
             inner = new OrderSteps(context)

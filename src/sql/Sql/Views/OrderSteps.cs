@@ -10,10 +10,11 @@ namespace Milena.Sql.Views;
 /// </summary>
 internal sealed class OrderSteps(ViewContext context)
 {
-    /// <summary>One row of those that agree in some columns.</summary>
+    /// <summary>Keeps one row for each distinct value of the key columns.</summary>
     /// <param name="title">Null to hide the step in EXPLAIN.</param>
     public ViewNode PlanDistinct(ViewNode source, int[] key, string? title)
     {
+        // A separate projection, so that this step stores only the columns that it needs.
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.MarkNeeded(key);
         var closing = context.ClosingOf(input, key);
@@ -35,7 +36,7 @@ internal sealed class OrderSteps(ViewContext context)
         };
     }
 
-    /// <summary>The first rows of each partition. A last column has their rank.</summary>
+    /// <summary>Keeps the first rows of each partition, and appends a column with their rank.</summary>
     public ViewNode PlanTopN(
         ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
     {
@@ -82,8 +83,8 @@ internal sealed class OrderSteps(ViewContext context)
     }
 
     /// <summary>Adds a column for each function with OVER.</summary>
-    /// <param name="values">Each such call in them is replaced by its column.</param>
-    /// <param name="correlated">In a subquery, the values that tell the rows of different outer rows apart.</param>
+    /// <param name="values">Modified in place: each window function call is replaced by a reference to its column.</param>
+    /// <param name="correlated">In a subquery, the correlation keys, which are added to each PARTITION BY.</param>
     public ViewNode PlanWindowFunctions(ViewNode input, List<Expression> values, IReadOnlyList<Expression> correlated)
     {
         var calls = new List<Call>();
@@ -95,7 +96,7 @@ internal sealed class OrderSteps(ViewContext context)
 
         var ranks = calls.ConvertAll(call => FindRanking(call) is null ? null : context.Ranks.NewColumn());
 
-        // Only the last step may leave rows out, because the others have to see them all.
+        // At most one ranking becomes a top-N. It discards rows, so it runs last: the other functions need all rows.
         var topIndex = ranks.FindIndex(rank => rank is not null && context.Ranks.FindLimit(rank) is not null);
         var resultColumns = new int[calls.Count];
         foreach (var callIndexes in GroupCallsByWindow(calls, topIndex, input.Scope))
@@ -211,7 +212,10 @@ internal sealed class OrderSteps(ViewContext context)
         _ => null,
     };
 
-    /// <summary>A change may now revise any row of its partition, so only the key still follows event time.</summary>
+    /// <summary>
+    /// After these steps, a change can update any row of its partition, so only the key columns remain bounded by event
+    /// time. Clears the facts of all other columns.
+    /// </summary>
     private static ColumnFact[] KeepFactsOfKey(ViewNode input, int[] key) =>
         [.. input.Facts.Select((fact, column) => new ColumnFact(key.Contains(column) ? fact.SlackMs : null))];
 
@@ -250,7 +254,7 @@ internal sealed class OrderSteps(ViewContext context)
             slackMs = input.Facts[timeColumn].SlackMs;
         }
 
-        var trims = slackMs is not null && context.Options.Grace is not null;
+        var discardsOldRows = slackMs is not null && context.Options.Grace is not null;
         var facts = KeepFactsOfKey(input, key);
         if (slackMs is not null && step.Window.Following is null)
         {
@@ -259,17 +263,17 @@ internal sealed class OrderSteps(ViewContext context)
 
         var window = step.Window with
         {
-            TimeMs = trims ? row => context.ToEpochMs(row[timeColumn]) + slackMs!.Value : null,
+            TimeMs = discardsOldRows ? row => context.ToEpochMs(row[timeColumn]) + slackMs!.Value : null,
             Values = new ListCodec(context.Codec),
         };
-        var state = DescribePartitionState(trims ? "the recent" : "all", closing);
+        var state = DescribePartitionState(discardsOldRows ? "the recent" : "all", closing);
         if (step.ReadsAll)
         {
             state += "; a change reads its whole partition";
         }
 
         string? warning = null;
-        if (input.Grows && !trims && closing is null)
+        if (input.Grows && !discardsOldRows && closing is null)
         {
             var advice = slackMs is null ? "Order it by event time with a bounded or running frame, and set" : "Set";
             warning = $"A window function keeps all rows of a stream, {ViewContext.Unbounded}. "

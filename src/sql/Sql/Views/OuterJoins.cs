@@ -3,7 +3,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Joins whose sides stay as they were written.</summary>
+/// <summary>Plans the joins that cannot be reordered: outer joins, and joins with USING or NATURAL.</summary>
 internal static class OuterJoins
 {
     /// <param name="kind">As in <see cref="JoinClause"/>.</param>
@@ -61,15 +61,15 @@ internal static class OuterJoins
     }
 
     /// <summary>
-    /// A join with USING or NATURAL. Each pair of equal columns becomes one, which a star shows first.
+    /// Plans USING or NATURAL. Each pair of join columns is merged into one column, which <c>SELECT *</c> lists first.
     /// </summary>
     public static FromPart PlanUsingJoin(FromPart left, FromPart right, JoinClause clause, ViewContext context)
     {
-        var source = context.NewColumn(SqlType.Boolean).Name;
+        var generatedSourceName = context.NewColumn(SqlType.Boolean).Name;
         var names = clause.IsNatural ? GetColumnNames(left).Intersect(GetColumnNames(right)) : clause.Using;
         var pairs = names.Select(name => (Left: FindColumn(left, name), Right: FindColumn(right, name))).ToList();
         var merged = pairs.ConvertAll(
-            pair => new ScopeColumn(source, pair.Left.Name, GetCommonType(pair.Left, pair.Right, context)));
+            pair => new ScopeColumn(generatedSourceName, pair.Left.Name, GetCommonType(pair.Left, pair.Right, context)));
         var on = pairs.ConvertAll<Expression>(
             pair => new Binary("=", RowSteps.ToReference(pair.Left), RowSteps.ToReference(pair.Right)));
         var join = Of(left, right, clause.Kind, on, context);

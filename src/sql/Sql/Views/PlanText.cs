@@ -9,7 +9,7 @@ internal static class PlanText
 {
     private const int MaxExpressionLength = 200;
 
-    /// <summary>An expression, with labels in place of the names that planners make up.</summary>
+    /// <summary>Formats an expression, replacing generated names, which start with '$', with readable labels.</summary>
     public static string Of(Expression expression, ViewNode node)
     {
         var text = ExpressionText.Of(expression.ReplaceColumns(part => part switch

@@ -2,10 +2,10 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Lists what a query is made of, at any depth.</summary>
+/// <summary>Walks the syntax tree of a query.</summary>
 internal static class QueryParts
 {
-    /// <summary>All its queries, sources and expressions.</summary>
+    /// <summary>Enumerates the root and all queries, sources and expressions below it.</summary>
     public static IEnumerable<object> Of(object root)
     {
         var pending = new Stack<object>([root]);
@@ -21,7 +21,7 @@ internal static class QueryParts
     }
 
     /// <summary>
-    /// Whether a query or a part of FROM reads anything by name. If not, its rows depend only on the outer row.
+    /// Whether a query or FROM item reads a stream, table or named query. If not, its rows depend only on the outer row.
     /// </summary>
     public static bool ReadsSources(object root) =>
         Of(root)

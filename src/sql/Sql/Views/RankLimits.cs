@@ -3,8 +3,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.Views;
 
 /// <summary>The column of ROW_NUMBER, RANK or DENSE_RANK.</summary>
-/// <param name="Number">Counts the rankings of a query in the order of planning.</param>
-/// <param name="Through">The named queries that the column has passed.</param>
+/// <param name="Number">The ranking's sequence number in planning order, which identifies it in both passes.</param>
+/// <param name="Through">The named queries of WITH through which the column is selected.</param>
 internal sealed record RankColumn(int Number, IReadOnlyList<NamedView> Through);
 
 /// <summary>A named query of WITH.</summary>
@@ -15,7 +15,7 @@ internal sealed class NamedView(Func<ViewNode> plan)
     public int Uses { get; set; }
 }
 
-/// <summary>Finds the rankings of which an outer WHERE wants only the first rows.</summary>
+/// <summary>Finds rankings that an outer WHERE limits to their first rows, as in <c>WHERE row_num &lt;= 3</c>.</summary>
 /// <remarks>
 /// A query is planned twice: the first pass collects the conditions, and the second plans these rankings as top-N
 /// steps.
@@ -44,8 +44,11 @@ internal sealed class RankLimits
         return range.Low <= 1 && FindLimit(column) is { } limit && limit <= range.High;
     }
 
-    /// <summary>Ends the first pass. A named query with several readers keeps all its rows.</summary>
-    /// <returns>Whether there are limits.</returns>
+    /// <summary>
+    /// Ends the first pass. A ranking in a named query with several readers is not limited, because another reader may
+    /// need all rows.
+    /// </summary>
+    /// <returns>Whether any ranking is limited, so that a second pass is needed.</returns>
     public bool CompleteFirstPass()
     {
         var withSingleReader = _candidateLimits.Where(
@@ -57,15 +60,16 @@ internal sealed class RankLimits
     }
 
     /// <returns>
-    /// The inclusive bounds. Low is the largest long if the condition has to be evaluated despite the limit.
+    /// The inclusive range of ranks that the condition allows. Low is <see cref="long.MaxValue"/> if a top-N cannot
+    /// replace the condition, which then still has to be evaluated.
     /// </returns>
     private static (ColumnReference Column, long Low, long High)? FindRankRange(Expression condition) =>
         condition switch
         {
             Binary { Operator: "<=", Left: ColumnReference column } test when AsInteger(test.Right) is { } high =>
                 (column, 1, high),
-            Binary { Operator: "<", Left: ColumnReference column } test when AsInteger(test.Right) is { } above =>
-                (column, 1, above - 1),
+            Binary { Operator: "<", Left: ColumnReference column } test when AsInteger(test.Right) is { } exclusiveHigh =>
+                (column, 1, exclusiveHigh - 1),
             Binary { Operator: "=", Left: ColumnReference column } test when AsInteger(test.Right) is { } only =>
                 (column, only, only),
             Binary { Operator: ">=" or ">" or "=", Left: Literal, Right: ColumnReference } test =>

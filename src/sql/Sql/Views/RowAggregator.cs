@@ -9,11 +9,13 @@ namespace Milena.Sql.Views;
 /// <param name="Filter">Null to aggregate all rows.</param>
 internal sealed record RunningCall(RunningAggregate Function, Compiled[] Arguments, Compiled? Filter);
 
+/// <summary>The state of one group: its key, and one cell per aggregate call.</summary>
 internal sealed record GroupCells(object?[] Key, AggregateCell[] Cells);
 
 /// <summary>Aggregates rows into their key columns, followed by the results of the calls.</summary>
 /// <param name="marker">
-/// A column that is null in the constant rows which keep a group without rows in the result; -1 for none.
+/// The index of a column that is null in placeholder rows, or -1 if there are none. A placeholder row is not aggregated;
+/// it only keeps an empty group in the result.
 /// </param>
 internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, ValueCodec codec)
     : RelationAggregator<object?[], GroupCells, object?[]>, ISerde<GroupCells>
@@ -68,7 +70,7 @@ internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, 
         return row;
     }
 
-    /// <summary>The row of a group without rows. Its key is null.</summary>
+    /// <summary>The result row of an empty group. Its key columns are null.</summary>
     public object?[] GetEmptyGroupResult() =>
         Result(new GroupCells(new object?[key.Length], new AggregateCell[calls.Length]), null);
 

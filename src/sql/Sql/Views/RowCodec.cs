@@ -3,7 +3,7 @@ using Milena.Client;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Writes some columns of rows. The others read back as null.</summary>
+/// <summary>Serializes only the given columns of a row. The other columns are null after deserialization.</summary>
 internal sealed class RowCodec(ValueCodec values, int width, int[] columns) : ISerde<object?[]>
 {
     public RowCodec(ValueCodec values, int width)
@@ -31,7 +31,7 @@ internal sealed class RowCodec(ValueCodec values, int width, int[] columns) : IS
     }
 }
 
-/// <summary>The columns of a row that are its key, without a copy of them.</summary>
+/// <summary>A view of a row's key columns, which avoids copying them.</summary>
 internal readonly record struct RowKey(object?[] Row, int[] Columns)
 {
     public object? this[int index] => Row[Columns[index]];

@@ -3,7 +3,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Views;
 
-/// <summary>The steps that look at each row by itself.</summary>
+/// <summary>The stateless steps of a view's plan, such as projection and filtering.</summary>
 internal static class RowSteps
 {
     public static ColumnReference ToReference(ScopeColumn column) => new(column.Source, column.Name);
@@ -67,7 +67,7 @@ internal static class RowSteps
         return (input.Select(items, input.Selectable), [.. columns]);
     }
 
-    /// <summary>As above, for expressions, which may have subqueries.</summary>
+    /// <summary>Compiles expressions, joining any subqueries in them, and returns the column of each.</summary>
     public static (ViewNode Node, int[] Columns) WithColumns(
         this ViewNode input, IEnumerable<Expression> expressions, ViewContext context)
     {
@@ -78,7 +78,7 @@ internal static class RowSteps
 
     public static ViewNode Where(this ViewNode input, IEnumerable<Expression> conditions, ViewContext context)
     {
-        // Conditions without subqueries come first, so that fewer rows are stored for the others.
+        // Apply conditions without subqueries first, so that the joins for subqueries store fewer rows.
         foreach (var condition in conditions.OrderBy(condition => JoinedSubquery.OccursIn(condition, context)))
         {
             if (!context.Ranks.TryAbsorbCondition(condition, input))
@@ -129,7 +129,7 @@ internal static class RowSteps
         };
     }
 
-    /// <summary>The rows of two steps whose columns have the same types, with the names of the first.</summary>
+    /// <summary>UNION ALL of two steps with the same column types. The result has the first step's column names.</summary>
     public static ViewNode Concat(this ViewNode first, ViewNode next) =>
         new("Union all", first.Scope.Columns, first, next)
         {
@@ -150,7 +150,7 @@ internal static class RowSteps
     public static long? MaxIfBothKnown(long? left, long? right) =>
         left is null || right is null ? null : Math.Max(left.Value, right.Value);
 
-    /// <summary>Evaluates a condition. A row that is left out because a part has failed is reported.</summary>
+    /// <summary>Evaluates a condition, and reports the row if it is rejected because a subexpression failed.</summary>
     public static bool IsSatisfied(Compiled condition, object?[] row)
     {
         if (RowValue.Evaluate(condition, row) is true)

@@ -14,14 +14,15 @@ internal struct AggregateCell
     public object? Value;
 }
 
-/// <summary>What an aggregate function needs to know about its place in a view.</summary>
+/// <summary>The context in which one aggregate call of a view runs.</summary>
 /// <param name="Multiset">
-/// The first of the two consecutive multiset numbers that it owns in <see cref="GroupValues"/>.
+/// Each call owns two multisets in <see cref="GroupValues"/>: the one with this number for sorted values, and the next
+/// one for DISTINCT.
 /// </param>
 internal sealed record AggregateSlot(
     int Multiset, bool IsAppendOnly, ValueCodec Codec, Comparison<object> Compare, Run Run);
 
-/// <summary>An aggregate function whose result follows rows that are added and removed.</summary>
+/// <summary>An aggregate function that updates its result incrementally as rows are added and removed.</summary>
 internal abstract class RunningAggregate
 {
     /// <summary>Whether it stores the values of its rows.</summary>
@@ -31,7 +32,7 @@ internal abstract class RunningAggregate
     public virtual bool ReadsAll => false;
 
     /// <param name="arguments">The function may keep the array.</param>
-    /// <param name="count">Negative for copies that are removed.</param>
+    /// <param name="count">The number of copies of the row to add, or to remove if negative.</param>
     public abstract void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values);
 
     public abstract object? Result(in AggregateCell cell, GroupValues? values);
@@ -52,7 +53,7 @@ internal sealed class RunningCount : RunningAggregate
 }
 
 /// <summary>Adds whole numbers without overflow.</summary>
-/// <param name="finish">Gets the sum and the number of values, if there is one.</param>
+/// <param name="finish">Computes the result from the sum and the count. Not called if there are no values.</param>
 internal sealed class RunningIntegerSum(Func<Int128, long, object?> finish) : RunningAggregate
 {
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
@@ -139,6 +140,7 @@ internal sealed class RunningDistinct(RunningAggregate function, int width, Aggr
 /// </summary>
 internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot slot) : RunningAggregate
 {
+    /// <summary>Treats all rows as ties, so that the multiset orders them by their serialized bytes.</summary>
     private static readonly Comparer<object?[]> ByBytes = Comparer<object?[]>.Create(static (_, _) => 0);
 
     private readonly RowCodec _format = new(slot.Codec, aggregation.Arguments.Length);
@@ -169,6 +171,7 @@ internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot
 /// <summary>The value of a subquery's only row; an error if it has several.</summary>
 internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
 {
+    /// <summary>Treats all rows as ties, so that the multiset orders them by their serialized bytes.</summary>
     private static readonly Comparer<object?[]> ByBytes = Comparer<object?[]>.Create(static (_, _) => 0);
 
     private readonly RowCodec _format = new(slot.Codec, 1);
@@ -192,7 +195,7 @@ internal sealed class RunningSingle(AggregateSlot slot) : RunningAggregate
     }
 }
 
-/// <summary>A function of ksqlDB's dialect or of a user, with the state that it has in persistent queries.</summary>
+/// <summary>Adapts a ksqlDB or user-defined aggregate function, using the same state as in persistent queries.</summary>
 internal sealed class RunningFunction(Aggregate function, ValueCodec codec) : RunningAggregate
 {
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)

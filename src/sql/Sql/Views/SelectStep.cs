@@ -6,21 +6,22 @@ using Milena.Streams;
 
 namespace Milena.Sql.Views;
 
-/// <summary>ORDER BY, LIMIT and OFFSET.</summary>
+/// <summary>The trailing clauses of a query: ORDER BY, LIMIT and OFFSET.</summary>
 internal sealed record Ending(IReadOnlyList<Ordering> OrderBy, int? Limit, int? Offset)
 {
     public static Ending None { get; } = new([], null, null);
 
+    /// <summary>Whether LIMIT or OFFSET can exclude rows.</summary>
     public bool PicksRows => Limit is not null || Offset > 0;
 }
 
-/// <summary>Plans what one SELECT does with the rows of its FROM and WHERE.</summary>
+/// <summary>Plans the clauses of one SELECT that follow FROM and WHERE: grouping, projection, DISTINCT and LIMIT.</summary>
 /// <param name="correlation">Null outside of a subquery.</param>
 internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewContext context)
 {
     private readonly OrderSteps _orderSteps = new(context);
 
-    /// <returns>The results, and behind them the hidden columns of the correlation.</returns>
+    /// <returns>A node with the result columns, followed by the hidden correlation columns.</returns>
     public ViewNode Plan(ViewNode input, Query query, Ending ending)
     {
         var scope = input.Scope;
@@ -33,7 +34,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var distinctOn = query.DistinctOn.Select(
             value =>
                 results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
-        var carried = correlation?.Carried ?? [];
+        var correlationColumns = correlation?.Carried ?? [];
         if (correlation is { IsByEquality: false } && GroupsRanksOrLimits(query, results, ending))
         {
             throw ViewContext.CreateUnsupportedError(
@@ -42,20 +43,20 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         }
 
         List<Expression> values =
-            [.. results.Items.Select(item => item.Value), .. results.Extra, .. carried.Select(value => value.Value)];
+            [.. results.Items.Select(item => item.Value), .. results.Extra, .. correlationColumns.Select(value => value.Value)];
         var rows = results.IsGrouped ? PlanGrouping(input, query, results, values, ending) : input;
-        rows = _orderSteps.PlanWindowFunctions(rows, values, values[^carried.Count..]);
+        rows = _orderSteps.PlanWindowFunctions(rows, values, values[^correlationColumns.Count..]);
         rows = ExpandSetFunctions(rows, values);
         rows = JoinedSubquery.JoinSubqueries(rows, values, context);
 
         var resultCount = results.Items.Count;
-        var computed = rows;
-        var compiled = values.ConvertAll(value => context.Compile(value, computed));
+        var projectionInput = rows;
+        var compiled = values.ConvertAll(value => context.Compile(value, projectionInput));
         List<ScopeColumn> visible =
             [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
-        List<ScopeColumn> hidden = [.. carried.Select(value => value.Column)];
-        var extra = compiled.Skip(resultCount).Take(results.Extra.Count).Select(value => context.NewColumn(value.Type));
-        rows = rows.Select([.. visible.Concat(extra).Concat(hidden).Zip(compiled)], visible);
+        List<ScopeColumn> hidden = [.. correlationColumns.Select(value => value.Column)];
+        var extraSortColumns = compiled.Skip(resultCount).Take(results.Extra.Count).Select(value => context.NewColumn(value.Type));
+        rows = rows.Select([.. visible.Concat(extraSortColumns).Concat(hidden).Zip(compiled)], visible);
 
         int[] correlationKey = [.. Enumerable.Range(values.Count - hidden.Count, hidden.Count)];
         int[] outputColumns = [.. Enumerable.Range(0, resultCount), .. correlationKey];
@@ -97,10 +98,10 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         return results.All.SelectMany(expression => expression.All).Any(part => part is Call { Over: not null });
     }
 
-    /// <param name="values">Are rewritten to expressions over the groups.</param>
+    /// <param name="values">Modified in place: each expression is rewritten to refer to the grouped rows.</param>
     private ViewNode PlanGrouping(ViewNode input, Query query, Results results, List<Expression> values, Ending ending)
     {
-        var carried = correlation?.Carried.ConvertAll(value => value.Value) ?? [];
+        var correlationValues = correlation?.Carried.ConvertAll(value => value.Value) ?? [];
         var isCorrelated = correlation is { Arguments.Count: > 0 };
         var isGlobal = isCorrelated && query.GroupBy.Count == 0;
         var mayHaveNoRow = results.Having is not null || ending.Offset > 0 || ending.Limit == 0;
@@ -114,9 +115,9 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         }
 
         var allowsDeterminedColumns = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null;
-        var determined = allowsDeterminedColumns ? results.FindColumnsDeterminedByKeys() : [];
+        var keyDependentColumns = allowsDeterminedColumns ? results.FindColumnsDeterminedByKeys() : [];
         var step =
-            new GroupStep(input, [.. results.Groups, .. determined, .. carried], [.. results.All], query, context);
+            new GroupStep(input, [.. results.Groups, .. keyDependentColumns, .. correlationValues], [.. results.All], query, context);
         for (var i = 0; i < values.Count; i++)
         {
             values[i] = step.Rewrite(values[i]);
@@ -138,7 +139,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
     }
 
     /// <summary>
-    /// Adds a column for each function that returns rows. A row is repeated for the longest of its sets.
+    /// Adds a column for each set-returning function. Each input row is repeated once per element of its longest set.
     /// </summary>
     private ViewNode ExpandSetFunctions(ViewNode input, List<Expression> values)
     {

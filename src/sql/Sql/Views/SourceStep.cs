@@ -19,7 +19,7 @@ internal static class SourceStep
                 $"the topic {source.Topic}, whose columns are only guessed", "Create a stream on it, and read that.");
         }
 
-        var rows = new SourceRows(source, name, isFilledHere: true, context.Functions, context.Run).Rows;
+        var rows = new SourceRows(source, name, isWrittenByQuery: true, context.Functions, context.Run).Rows;
         var rowTimeIndex = rows.Selectable.Count;
         var timeColumn = source.TimeColumn is null ? null : context.Functions.Dialect.NameOf(source.TimeColumn);
         var kind = source.IsTable ? "Table" : "Stream";
@@ -50,7 +50,7 @@ internal static class SourceStep
         }
     }
 
-    /// <summary>A row has the key's columns and its window's bounds before those of the value.</summary>
+    /// <summary>The index of the first value column, which follows the key columns and the two window bounds, if any.</summary>
     public static int GetFirstValueIndex(Source source) => source.Keys.Count + (source.Window is null ? 0 : 2);
 
     private static UniqueKey[] GetUniqueKeys(Source source)
@@ -60,8 +60,8 @@ internal static class SourceStep
             return [];
         }
 
-        // In other formats, different bytes can be the same key, such as JSON with different whitespace. A later step
-        // then picks one of the rows.
+        // Only the KAFKA format guarantees one row per key. In other formats, different bytes can decode to the same
+        // key, such as JSON with different whitespace, and a later step has to pick one of those rows.
         var isEnforced = source.KeyFormat == "KAFKA";
         return [new UniqueKey([.. Enumerable.Range(0, GetFirstValueIndex(source))], isEnforced)];
     }
@@ -95,9 +95,9 @@ internal static class SourceStep
     }
 
     /// <summary>
-    /// Makes a row of each record. A record that cannot be read is reported, and deletes its key from a table.
+    /// Converts each record to a row. An unreadable record is reported; in a table, it acts as a tombstone for its key.
     /// </summary>
-    /// <param name="index">Which of a record's decoded values is the source's.</param>
+    /// <param name="index">The position of this source's value among the record's decoded values.</param>
     private sealed class RowReader(Source source, int index, ViewNode node, bool failsOnUnreadable)
         : Processor<byte[], DecodedValue[], byte[], object?[]>
     {

@@ -8,7 +8,7 @@ namespace Milena.Sql.Views;
 
 /// <summary>The value of a record as one source reads it.</summary>
 /// <param name="Error">
-/// Why it cannot be read. That is reported with the row, because a table then loses the record's key.
+/// The decoding error, if any. It is passed on instead of thrown, because a table must delete the row of that key.
 /// </param>
 internal readonly record struct DecodedValue(object?[]? Columns, Exception? Error);
 
@@ -38,7 +38,8 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
     public int IndexOf(Source source) => _sources.FindIndex(known => known.Name == source.Name);
 
     /// <summary>
-    /// The event time that results keep. No record is dropped for its time here, because a pull query reads those too.
+    /// Returns the event time that results inherit. An invalid time is replaced by the partition time, so that the record
+    /// is not dropped here: a view must see the same records as a pull query.
     /// </summary>
     public DateTimeOffset ExtractTimestamp(Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
     {

@@ -26,6 +26,7 @@ namespace Milena.Sql.Views;
 /// </remarks>
 internal sealed class ValueCodec(IViewDialect dialect)
 {
+    /// <summary>One tag byte plus the ten bytes of the longest varint.</summary>
     private const int MaxNumberBytes = 11;
 
     private static readonly object BoxedTrue = true, BoxedFalse = false;

@@ -13,8 +13,8 @@ internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, 
 {
     public SqlType Type => Compiled.Type ?? SqlType.String;
 
-    /// <summary>Null for a value that cannot be computed, which is reported.</summary>
-    /// <remarks>A view must survive a bad row, and evaluates it again when the row is removed.</remarks>
+    /// <summary>Evaluates an expression. If the row's data causes an error, reports it and returns null.</summary>
+    /// <remarks>A bad row must not stop a view, neither when it is added nor when it is evaluated again for removal.</remarks>
     public static object? Evaluate(Compiled value, object?[] row)
     {
         try
@@ -28,18 +28,18 @@ internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, 
         }
     }
 
-    /// <summary>Whether the values are at fault: SQLSTATE class 21 or 22.</summary>
+    /// <summary>Whether the error has SQLSTATE class 21 (cardinality violation) or 22 (data exception).</summary>
     public static bool IsDataError(SqlException error) => error.State is ['2', '1' or '2', ..];
 
     /// <summary>The same value after a cast.</summary>
     public RowValue As(Compiled cast) => cast.Type == Compiled.Type ? this : new RowValue(cast, Uses);
 }
 
-/// <summary>When the groups of a step close.</summary>
-/// <param name="At">The latest time of a record that can change the group of a key.</param>
+/// <summary>Defines when a group closes: once the watermark has passed that time, its state can be discarded.</summary>
+/// <param name="At">Returns the latest event time at which a record can still change the group with a given key.</param>
 internal sealed record Closing(Func<RowKey, long> At);
 
-/// <summary>What the planners of one view share.</summary>
+/// <summary>The state shared by all steps that plan one view. See <see cref="ColumnFact"/> for the term "slack".</summary>
 internal sealed class ViewContext(
     FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options, Run run, RankLimits ranks)
 {
@@ -55,19 +55,19 @@ internal sealed class ViewContext(
 
     public ViewOptions Options => options;
 
-    /// <summary>For the pull query code that views reuse. It reads no topic.</summary>
+    /// <summary>The execution context for the pull query code that views reuse. It cannot read topics.</summary>
     public Run Run => run;
 
     public QueryPlanner PullQueries { get; } = new(find, _ => true, functions, run);
 
     public RankLimits Ranks => ranks;
 
-    /// <summary>The most that any expression planned so far rounds or moves a time back.</summary>
+    /// <summary>The largest amount by which any expression planned so far rounds down or shifts back a time.</summary>
     public long LongestShiftMs { get; private set; }
 
     public List<Source> Sources { get; } = [];
 
-    /// <summary>The steps that read them, by their names. A source may be read several times.</summary>
+    /// <summary>The steps that read <see cref="Sources"/>, each with its source's name. A source may occur repeatedly.</summary>
     public List<(string Source, ViewNode Node)> SourceSteps { get; } = [];
 
     public bool FailsOnUnreadable =>
@@ -81,8 +81,8 @@ internal sealed class ViewContext(
     /// <summary>The subqueries in expressions, by the text of their placeholders.</summary>
     public Dictionary<string, JoinedSubquery> Subqueries { get; } = [];
 
-    public static SqlException CreateUnsupportedError(string what, string instead) =>
-        SqlError.Of(SqlError.FeatureNotSupported, $"A query cannot be kept current with {what}. {instead}");
+    public static SqlException CreateUnsupportedError(string feature, string advice) =>
+        SqlError.Of(SqlError.FeatureNotSupported, $"A query cannot be kept current with {feature}. {advice}");
 
     public Source FindSource(SourceReference reference)
     {
@@ -95,7 +95,7 @@ internal sealed class ViewContext(
         return source;
     }
 
-    /// <summary>A column that no query can name.</summary>
+    /// <summary>Creates an internal column with a unique generated name.</summary>
     public ScopeColumn NewColumn(SqlType type) => new(null, $"$V{_generatedNameCount++}", type);
 
     public RowValue Compile(Expression expression, ViewNode node, bool isCondition = false)
@@ -115,8 +115,8 @@ internal sealed class ViewContext(
     }
 
     /// <summary>
-    /// Refuses a time such as 'today' in a valid expression. After a restart, a removal would not find the row that was
-    /// added.
+    /// Rejects relative time literals such as 'today' in an otherwise valid expression. After a restart, the literal
+    /// would have another value, so the removal of a row would no longer match the row that was added.
     /// </summary>
     public void RejectRelativeTimes(Expression expression, Scope scope)
     {
@@ -125,7 +125,8 @@ internal sealed class ViewContext(
         {
             try
             {
-                // Only the compiler knows whether the text is a time. If so, it accepts no other word there.
+                // Only the compiler knows whether the literal is used as a time. To find out, substitute a word that is
+                // not a valid time: compilation then fails exactly if a time is expected.
                 var probe = expression.Replace(part => literal.Equals(part) ? new Literal("word") : null);
                 functions.CreateCompiler(scope).Compile(probe);
             }
@@ -137,10 +138,13 @@ internal sealed class ViewContext(
         }
     }
 
-    /// <summary>The time of a value in a column that follows event time.</summary>
+    /// <summary>Converts an event-time value to epoch milliseconds. Null counts as the far future.</summary>
     public long ToEpochMs(object? time) => time is null ? long.MaxValue / 2 : Dialect.MillisecondsOf(time);
 
-    /// <summary>Groups close if there is a watermark, and a column of their key follows event time.</summary>
+    /// <summary>
+    /// Returns the rule for closing groups. Null unless there is a grace period, and thus a watermark, and a key column
+    /// is derived from event time.
+    /// </summary>
     /// <param name="slacksMs">The slack of each key column.</param>
     public Closing? FindClosing(IEnumerable<long?> slacksMs)
     {
@@ -180,7 +184,7 @@ internal sealed class ViewContext(
         return null;
     }
 
-    /// <summary>The slack of a time that is rounded or moved back.</summary>
+    /// <summary>Returns the slack of a time after it is rounded down or shifted back by the given amount.</summary>
     public long? ShiftSlack(long? slackMs, long earlierMs)
     {
         if (slackMs is null)
@@ -221,7 +225,7 @@ internal sealed class ViewContext(
         return null;
     }
 
-    /// <summary>A number that is added to a date counts days.</summary>
+    /// <summary>The unit of a number that is added to a time: a day for a DATE, and otherwise a millisecond.</summary>
     private long GetUnitMs(Expression time, ViewNode node) =>
         functions.CreateCompiler(node.Scope).Compile(time).Type == SqlType.Date ? Values.MsPerDay : 1;
 }

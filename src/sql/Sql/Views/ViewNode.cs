@@ -5,14 +5,18 @@ namespace Milena.Sql.Views;
 
 /// <summary>What is known about a column at planning time.</summary>
 /// <param name="SlackMs">
-/// For a column that follows event time: how much earlier its value can be than the time of the record that changes its
-/// row. Null for others.
+/// For a column derived from event time: the most by which its value can precede the timestamp of a record that changes
+/// its row. For example, ROWTIME has a slack of 0, and the start of an hourly window a slack of one hour. Null for
+/// other columns.
 /// </param>
-/// <param name="Rank">Set for a ranking that a condition on this column may still limit.</param>
+/// <param name="Rank">Set if the column is a ranking that a condition on it could turn into a top-N.</param>
 internal readonly record struct ColumnFact(long? SlackMs = null, RankColumn? Rank = null);
 
-/// <summary>Columns that no two rows share.</summary>
-/// <param name="IsEnforced">Whether one task emits all changes of a key, each removal before the next addition.</param>
+/// <summary>A set of columns whose combined values are unique among the rows.</summary>
+/// <param name="IsEnforced">
+/// Whether the key is also unique while changes are in flight: a single task emits all changes of a key, and emits the
+/// removal of the old row before the addition of the new one.
+/// </param>
 internal sealed record UniqueKey(int[] Columns, bool IsEnforced);
 
 /// <summary>A step of a view's plan.</summary>
@@ -37,7 +41,7 @@ internal sealed class ViewNode
         Grows = Array.Exists(inputs, input => input.Grows);
     }
 
-    /// <summary>Its line in EXPLAIN; null for a step that only arranges columns.</summary>
+    /// <summary>The step's line in EXPLAIN; null for a step that only rearranges columns.</summary>
     public string? Title { get; }
 
     public Scope Scope { get; }
@@ -58,19 +62,19 @@ internal sealed class ViewNode
 
     public bool IsAppendOnly { get; init; }
 
-    /// <summary>Whether it has more rows the longer its streams are written.</summary>
+    /// <summary>Whether the number of rows keeps growing as records are appended to the source streams.</summary>
     public bool Grows { get; init; }
 
-    /// <summary>What it stores; null for nothing.</summary>
+    /// <summary>Describes the step's stored state for EXPLAIN; null for a stateless step.</summary>
     public string? State { get; init; }
 
-    /// <summary>Set if that state grows without a bound.</summary>
+    /// <summary>A warning for the user, set if the step's state grows without bound.</summary>
     public string? Warning { get; init; }
 
-    /// <summary>Called once for each column that is needed, to pass the need on to the inputs.</summary>
+    /// <summary>Called once when a column is marked as needed, to mark the input columns that it depends on.</summary>
     public Action<int>? OnNeed { get; init; }
 
-    /// <summary>Adds the step to a topology. Called when the whole query is planned.</summary>
+    /// <summary>Adds the step to a topology. Called after planning of the whole query has finished.</summary>
     public required Func<ViewTopology, ViewNode, KRelation<object?[]>> Build { get; init; }
 
     public int[] NeededColumns => [.. Enumerable.Range(0, Width).Where(IsNeeded)];
@@ -94,7 +98,7 @@ internal sealed class ViewNode
         }
     }
 
-    /// <summary>For a step that appends columns to this one: ignores the appended columns.</summary>
+    /// <summary>Marks a column as needed, unless the index refers to a column that a later step appended.</summary>
     public void MarkNeededIfPresent(int column)
     {
         if (column < Width)

@@ -24,7 +24,7 @@ internal sealed record ViewOptions(Func<string, int> Partitions, TimeSpan? Grace
     public bool MovesKeys { get; init; }
 }
 
-/// <summary>A query as operators of <see cref="KRelation{T}"/>, which keep its result current.</summary>
+/// <summary>A query translated into <see cref="KRelation{T}"/> operators that maintain its result incrementally.</summary>
 /// <remarks>
 /// Stored state depends on the order of the steps and on their columns, so a saved query must always get the same plan.
 /// </remarks>
@@ -44,7 +44,7 @@ internal sealed class ViewPlan
         _keyColumns = [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()];
         _valueColumns = [.. Enumerable.Range(0, results.Width).Except(_keyColumns)];
         _root = key is { IsEnforced: false }
-            ? new OrderSteps(context).PlanDistinct(results, _keyColumns, null)
+            ? new OrderSteps(context).PlanDistinct(results, _keyColumns, title: null)
             : results;
         _root.MarkNeeded(Enumerable.Range(0, results.Width));
         var columns = results.Selectable.Select(column => new Column(column.Label ?? column.Name, column.Type))
@@ -83,7 +83,7 @@ internal sealed class ViewPlan
         }
     }
 
-    /// <param name="functions">With the query's dialect, which must outlive the statement.</param>
+    /// <param name="functions">The function catalog with the query's dialect, which must outlive the statement.</param>
     /// <param name="find">Finds a source in that dialect.</param>
     /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
     public static ViewPlan Of(
@@ -106,7 +106,7 @@ internal sealed class ViewPlan
                 results = PlanQuery(query, context);
             }
 
-            // Only subqueries that read no source have anything to begin, so this does not block.
+            // The only startup work is to evaluate subqueries that read no topic, so this does not block.
             run.BeginAsync(CancellationToken.None).GetAwaiter().GetResult();
             if (context.Sources.Count <= 0)
             {
@@ -128,9 +128,12 @@ internal sealed class ViewPlan
         [DescribeSink(), .. PlanText.FormatTree(_root).Select(line => $"  {line}")];
 
     /// <summary>
-    /// Adds the steps. They need exactly-once processing. A record without a value deletes the row of its key.
+    /// Adds the plan's steps to a topology, which must run with exactly-once processing.
     /// </summary>
-    /// <returns>A stream has no keys. The key of a table without key columns is one opaque string.</returns>
+    /// <returns>
+    /// The result records. A stream's records have no key. For a table, a record without a value is a tombstone; if the
+    /// table has no key columns, the record key is one opaque string.
+    /// </returns>
     public KStream<SqlKey, object?[]> Build(StreamsBuilder builder)
     {
         var topology = new ViewTopology(builder, _context);
@@ -152,8 +155,8 @@ internal sealed class ViewPlan
     }
 
     /// <summary>
-    /// Each change as its row's columns, followed by the number of copies that are added; negative for those that are
-    /// removed.
+    /// Builds a change stream. Each record has the row's columns, followed by the number of copies that are added, which
+    /// is negative for a removal.
     /// </summary>
     public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) =>
         new ViewTopology(builder, _context).GetOrBuild(_root)
@@ -213,11 +216,14 @@ internal sealed class ViewPlan
         return Convert.ToHexStringLower(hash[..RowHashBytes]);
     }
 
-    /// <summary>A record's key needs one form for equal values, and its value at least one column.</summary>
+    /// <summary>
+    /// Whether a unique key can be the Kafka record key. Its types must serialize equal values to equal bytes, and at
+    /// least one column must remain for the record's value.
+    /// </summary>
     private static bool CanBeRecordKey(UniqueKey key, ViewNode results, ViewContext context)
     {
         var dialect = context.Functions.Dialect;
-        SqlType[] types =
+        SqlType[] allowedKeyTypes =
             [
                 SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.String, SqlType.Date, SqlType.Time,
                 SqlType.Timestamp, dialect.TimeType,
@@ -235,7 +241,7 @@ internal sealed class ViewPlan
         }
 
         return Array.TrueForAll(
-            key.Columns, column => types.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
+            key.Columns, column => allowedKeyTypes.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
     }
 
     private static bool IsVolatile(Call call, FunctionCatalog functions) =>
@@ -282,7 +288,7 @@ internal sealed class ViewPlan
         catch (SqlException e) when (e.State is null or SqlError.UndefinedColumn or SqlError.UndefinedTable
             && QueryParts.Of(query).Any(part => part is SubQuery or SourceReference { IsLateral: true }))
         {
-            // The query is valid, so a name that is missing here is one of an outer query.
+            // The query already passed validation, so a name that cannot be resolved here belongs to an outer query.
             throw ViewContext.CreateUnsupportedError(
                 "a subquery that names the outer row elsewhere than in its own WHERE, or in a UNION",
                 $"Write it as a join. ({e.Message})");

@@ -8,13 +8,13 @@ namespace Milena.Sql.Views;
 /// <summary>Plans WITH and set operations. The query is valid: the planner of pull queries has accepted it.</summary>
 internal sealed class ViewPlanner(ViewContext context)
 {
-    /// <summary>The columns of a step, for the parts of pull queries that resolve names.</summary>
+    /// <summary>Wraps a step's columns in a relation without rows, to reuse the name resolution of pull queries.</summary>
     public static Relation ToEmptyRelation(ViewNode node) =>
         new(node.Scope, node.Selectable, AsyncEnumerable.Empty<object?[]>);
 
-    /// <param name="named">The named queries in scope.</param>
+    /// <param name="namedQueries">The named queries in scope.</param>
     /// <param name="correlation">Null outside of a subquery.</param>
-    public ViewNode Plan(QueryExpression query, ImmutableDictionary<string, NamedView> named, Correlation? correlation)
+    public ViewNode Plan(QueryExpression query, ImmutableDictionary<string, NamedView> namedQueries, Correlation? correlation)
     {
         foreach (var (name, definition) in query.With)
         {
@@ -23,8 +23,8 @@ internal sealed class ViewPlanner(ViewContext context)
                 throw ViewContext.CreateUnsupportedError("WITH RECURSIVE", "Ask such a query once.");
             }
 
-            var earlierQueries = named;
-            named = named.SetItem(name, new NamedView(() => Plan(definition, earlierQueries, null)));
+            var earlierQueries = namedQueries;
+            namedQueries = namedQueries.SetItem(name, new NamedView(() => Plan(definition, earlierQueries, null)));
         }
 
         var dialect = context.Functions.Dialect;
@@ -35,13 +35,13 @@ internal sealed class ViewPlanner(ViewContext context)
         var needsOuterSelect = firstBranch.Select is null && ending.PicksRows;
         if (query.Branches.Count == 1 && !needsOuterSelect)
         {
-            return PlanBranch(firstBranch, named, correlation, ending);
+            return PlanBranch(firstBranch, namedQueries, correlation, ending);
         }
 
-        var combined = PlanBranch(firstBranch, named, null, Ending.None);
+        var combined = PlanBranch(firstBranch, namedQueries, correlation: null, Ending.None);
         foreach (var branch in query.Branches.Skip(1))
         {
-            combined = PlanSetOperation(combined, PlanBranch(branch, named, null, Ending.None), branch.Operator);
+            combined = PlanSetOperation(combined, PlanBranch(branch, namedQueries, null, Ending.None), branch.Operator);
         }
 
         var names = ToEmptyRelation(combined);
@@ -55,7 +55,7 @@ internal sealed class ViewPlanner(ViewContext context)
             return combined;
         }
 
-        var select = new SelectStep(new FromStep(this, named, context), null, context);
+        var select = new SelectStep(new FromStep(this, namedQueries, context), null, context);
         return select.Plan(
             combined.WithColumnNames(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
     }
@@ -67,14 +67,14 @@ internal sealed class ViewPlanner(ViewContext context)
         node.Untyped?.GetValueOrDefault(index) ?? node.GetColumnValue(index).Compiled;
 
     private ViewNode PlanBranch(
-        QueryBranch branch, ImmutableDictionary<string, NamedView> named, Correlation? correlation, Ending ending)
+        QueryBranch branch, ImmutableDictionary<string, NamedView> namedQueries, Correlation? correlation, Ending ending)
     {
         if (branch.Select is not { } select)
         {
-            return Plan(branch.Nested!, named, correlation);
+            return Plan(branch.Nested!, namedQueries, correlation);
         }
 
-        var from = new FromStep(this, named, context);
+        var from = new FromStep(this, namedQueries, context);
         var input = from.Plan(select, correlation);
         return new SelectStep(from, correlation, context).Plan(input, select, ending);
     }
@@ -115,16 +115,16 @@ internal sealed class ViewPlanner(ViewContext context)
     }
 
     /// <summary>Counts each row on both sides, and repeats it as often as INTERSECT or EXCEPT says.</summary>
-    /// <param name="both">Its last column is true for the rows of the first side.</param>
+    /// <param name="both">The rows of both sides, with a last column that is true for rows of the first side.</param>
     private ViewNode PlanIntersectOrExcept(ViewNode both, int[] key, SetOperator operation)
     {
         var width = key.Length;
         both.MarkNeeded([.. key, width]);
         RunningCall CountRowsOfSide(bool isFirst) =>
             new(new RunningCount(), [], new Compiled(SqlType.Boolean, row => (bool)row[width]! == isFirst));
-        RunningCall[] calls = [CountRowsOfSide(true), CountRowsOfSide(false)];
+        RunningCall[] calls = [CountRowsOfSide(isFirst: true), CountRowsOfSide(isFirst: false)];
         var counts = GroupStep.Aggregate(
-            "Count on both sides", both, key, calls, new RowAggregator(key, calls, -1, context.Codec), context,
+            "Count on both sides", both, key, calls, new RowAggregator(key, calls, marker: -1, context.Codec), context,
             [context.NewColumn(SqlType.Bigint), context.NewColumn(SqlType.Bigint)]);
         long CountCopies(long left, long right) => operation switch
         {

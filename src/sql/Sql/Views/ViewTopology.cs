@@ -8,7 +8,7 @@ namespace Milena.Sql.Views;
 internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 {
     /// <summary>
-    /// Begins the name of each store that keeps the rows of a source table, under the keys of its records.
+    /// The name prefix of the state stores that hold the rows of source tables, keyed by record key.
     /// </summary>
     public const string TablePrefix = "TABLE-STORE-";
 
@@ -18,7 +18,7 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 
     public KeyCodec Keys { get; } = new(context.Codec);
 
-    /// <summary>A generated name would change with the number of steps before it.</summary>
+    /// <summary>Returns a stable store name. An automatic name would depend on the number of preceding steps.</summary>
     public string NewTableName() => $"{TablePrefix}{_tableCount++}";
 
     public KRelation<object?[]> GetOrBuild(ViewNode node)
@@ -35,12 +35,12 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     /// <summary>The format of a step's rows, with only the columns that are needed.</summary>
     public RowCodec CreateRowCodec(ViewNode node) => new(context.Codec, node.Width, node.NeededColumns);
 
-    /// <param name="closing">The key column by which groups close; null if they never do.</param>
+    /// <param name="closing">Defines when a group's state can be discarded; null to keep it forever.</param>
     public KGroupedRelation<RowKey, object?[]> GroupByKey(ViewNode node, int[] key, Closing? closing) =>
         GetOrBuild(node).Map(row => row, CreateRowCodec(node)).GroupBy(row => new RowKey(row, key), Keys, closing?.At);
 
     /// <summary>The records of a source's topic, which a topology reads only once.</summary>
-    /// <returns>The records, and which of their decoded values is the source's.</returns>
+    /// <returns>The records, and the position of this source's value among each record's decoded values.</returns>
     public (KStream<byte[], DecodedValue[]> Records, int Index) ReadSource(Source source)
     {
         if (!_topics.TryGetValue(source.Topic, out var topic))

@@ -88,9 +88,9 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 json.WriteEndObject();
                 break;
             case (JsonForm.Choice, object?[] choice):
-                var chosen = SqlForm.FindChosenIndex(choice);
-                var chosenValue = chosen < 0 ? null : choice[chosen];
-                Write(json, shape.Parts[Math.Max(0, chosen)], chosenValue);
+                var chosenIndex = SqlForm.FindChosenIndex(choice);
+                var chosenValue = chosenIndex < 0 ? null : choice[chosenIndex];
+                Write(json, shape.Parts[Math.Max(0, chosenIndex)], chosenValue);
                 break;
             default:
                 SqlJsonCodec.Write(json, value, shape.Type, padsDecimals);
@@ -128,18 +128,18 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 return ReadFields(shape, ref json);
             case (JsonForm.Choice, _):
                 var choice = new object?[shape.Parts.Count];
-                var chosen = 0;
-                while (chosen < choice.Length && !MatchesShape(shape.Parts[chosen], json))
+                var chosenIndex = 0;
+                while (chosenIndex < choice.Length && !MatchesShape(shape.Parts[chosenIndex], json))
                 {
-                    chosen++;
+                    chosenIndex++;
                 }
 
-                if (chosen == choice.Length)
+                if (chosenIndex == choice.Length)
                 {
                     throw new FormatException("The JSON is none of the schema's alternatives.");
                 }
 
-                choice[chosen] = Read(shape.Parts[chosen], ref json);
+                choice[chosenIndex] = Read(shape.Parts[chosenIndex], ref json);
                 return choice;
             default:
                 return SqlJsonCodec.Read(ref json, shape.Type);
@@ -150,24 +150,24 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
     {
         var fields = ((StructType)shape.Type).Fields;
         var values = new object?[fields.Count];
-        var next = 0;
+        var nextField = 0;
         while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
             // Most documents have the order of the schema, so the search starts after the previous field.
-            var tried = 0;
-            while (tried < values.Length && !json.ValueTextEquals(fields[(next + tried) % values.Length].Name))
+            var searchOffset = 0;
+            while (searchOffset < values.Length && !json.ValueTextEquals(fields[(nextField + searchOffset) % values.Length].Name))
             {
-                tried++;
+                searchOffset++;
             }
 
             json.Read();
-            if (tried == values.Length)
+            if (searchOffset == values.Length)
             {
                 json.Skip();
                 continue;
             }
 
-            var field = (next + tried) % values.Length;
+            var field = (nextField + searchOffset) % values.Length;
             try
             {
                 values[field] = Read(shape.Parts[field], ref json);
@@ -177,7 +177,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 throw FieldException.Of(fields[field].Name, fields[field].Type, e);
             }
 
-            next = field + 1;
+            nextField = field + 1;
         }
 
         return values;

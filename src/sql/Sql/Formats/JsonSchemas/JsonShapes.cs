@@ -13,6 +13,8 @@ internal enum JsonForm
 
     /// <summary>A map as a list of objects with a key and a value. In this form, keys may be null.</summary>
     Pairs,
+
+    /// <summary>A struct as an object.</summary>
     Fields,
 
     /// <summary>One of several types, without a tag. In SQL it is a STRUCT with one field per type.</summary>
@@ -28,11 +30,12 @@ internal sealed record JsonShape(SqlType Type, JsonForm Form = JsonForm.Value, p
     public bool AcceptsNull { get; init; } = true;
 }
 
-/// <summary>Makes the shapes of one schema's types.</summary>
+/// <summary>Creates and caches the <see cref="JsonShape"/> of each type in one schema.</summary>
 internal sealed class JsonShapes
 {
     /// <summary>
-    /// Shapes by type, or by the type's list of fields, which an optional type shares with its required form.
+    /// A type with fields is keyed by its field list, so that its optional and required variants share one entry. Other
+    /// types are keyed by the type itself.
     /// </summary>
     private readonly Dictionary<object, JsonShape> _shapeCache = new(ReferenceEqualityComparer.Instance);
 

@@ -5,7 +5,7 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>
-/// Writes a type as the JSON Schema that ksqlDB registers for it: everything below a row may be null.
+/// Writes a type as the JSON Schema that ksqlDB registers for it. All columns and nested values are nullable.
 /// </summary>
 internal static class KsqlJsonSchemaWriter
 {
@@ -20,7 +20,7 @@ internal static class KsqlJsonSchemaWriter
         }
         else
         {
-            WriteOptional(json, type, null);
+            WriteOptional(json, type, index: null);
         }
     });
 
@@ -51,7 +51,7 @@ internal static class KsqlJsonSchemaWriter
             case ArrayType array:
                 json.WriteString("type", "array");
                 json.WritePropertyName("items");
-                WriteOptional(json, array.Item, null);
+                WriteOptional(json, array.Item, index: null);
                 break;
             case MapType map:
                 json.WriteString("type", "array");

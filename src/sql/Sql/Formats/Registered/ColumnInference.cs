@@ -4,7 +4,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Takes the columns that a statement leaves out from the registered schemas of its topic.</summary>
+/// <summary>Infers the columns that a statement omits from the registered schemas of its topic.</summary>
 internal sealed class ColumnInference(ISchemaRegistry? registry)
 {
     /// <summary>
@@ -44,7 +44,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     }
 
     /// <summary>Checks the columns of a query's results against the schemas that they will be written with.</summary>
-    /// <exception cref="SqlException">They differ.</exception>
+    /// <exception cref="SqlException">The columns do not match a schema.</exception>
     public void CheckSinkColumns(Source sink)
     {
         var keyLocation = new SchemaLocation(registry, sink.Topic, IsKey: true, sink.KeySchema);
@@ -63,13 +63,13 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
 
         CheckFormatHasSchemas(location, format);
         var registered = ToColumns(location, FetchSchema(location, format), isBare);
-        var changed = columns.Where((column, index) => index >= registered.Count || registered[index] != column)
+        var mismatchedColumns = columns.Where((column, index) => index >= registered.Count || registered[index] != column)
             .ToList();
-        if (changed.Count > 0)
+        if (mismatchedColumns.Count > 0)
         {
             throw new SqlException(
                 $"The registered {location.Part} schema has the columns [{FormatColumns(registered)}], and the statement does not have these in the same place "
-                    + $"and form: [{FormatColumns(changed)}].");
+                    + $"and form: [{FormatColumns(mismatchedColumns)}].");
         }
     }
 
@@ -215,7 +215,7 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     /// Maps a schema's type to a column type. Field names are converted to upper case like unquoted names, unless the
     /// schema was selected by its id.
     /// </summary>
-    /// <returns>Null for a type that columns do not have. Fields of such types are left out.</returns>
+    /// <returns>Null if the type is not supported in a column. Struct fields of such types are omitted.</returns>
     public static SqlType? ToColumnType(SqlType type, bool keepsNames)
     {
         switch (type)

@@ -12,10 +12,10 @@ internal static class Conversion
         (ArrayType source, ArrayType target) => CreateArrayConverter(Find(source.Item, target.Item)),
         (MapType source, MapType target) =>
             CreateMapConverter(Find(source.Key, target.Key), Find(source.Value, target.Value)),
-        (DecimalType, DecimalType digits) => value => Decimals.Fit(value, digits),
+        (DecimalType, DecimalType targetDecimal) => value => Decimals.Fit(value, targetDecimal),
         // A column may have been declared before the schema said that its bytes are a decimal.
-        (DecimalType digits, _) when to == SqlType.Bytes =>
-            value => Decimals.Unscaled(value, digits.Scale).ToByteArray(isBigEndian: true),
+        (DecimalType sourceDecimal, _) when to == SqlType.Bytes =>
+            value => Decimals.Unscaled(value, sourceDecimal.Scale).ToByteArray(isBigEndian: true),
         (FloatType, _) when to == SqlType.Double => value => (double)(float)value,
         (_, FloatType) when from == SqlType.Double => value => (float)(double)value,
         _ when HaveSameRepresentation(from, to) => value => value,
@@ -29,8 +29,8 @@ internal static class Conversion
     };
 
     /// <summary>
-    /// Converts the values of columns for a schema from which such columns are inferred. Fields without a column are
-    /// null.
+    /// Creates a converter from column values to a schema's values, reversing the mapping of column inference. Schema
+    /// fields without a matching column become null.
     /// </summary>
     public static Func<object, object?> ToSchema(SqlType from, SqlType to)
     {
@@ -59,7 +59,7 @@ internal static class Conversion
     }
 
     /// <summary>
-    /// The index of the column for a field of a schema: with the field's name, or else with that name in upper case.
+    /// Finds the column for a schema field by the field's exact name, or else by that name in upper case.
     /// </summary>
     /// <returns>-1 if there is none.</returns>
     public static int FindColumnIndex(StructType columns, StructType schema, string field)

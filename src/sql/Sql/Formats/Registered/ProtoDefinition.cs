@@ -5,10 +5,10 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>Writes columns as the Protobuf file that ksqlDB registers for them.</summary>
-/// <param name="nulls">
+/// <param name="nullableRepresentation">
 /// How null is distinguished from 0 and the empty string: OPTIONAL, WRAPPER, or null for not at all.
 /// </param>
-internal sealed class ProtoDefinition(string? nulls)
+internal sealed class ProtoDefinition(string? nullableRepresentation)
 {
     private const string DefaultName = "ConnectDefault";
 
@@ -55,10 +55,10 @@ internal sealed class ProtoDefinition(string? nulls)
                     throw new SqlException($"Protobuf has no lists of lists or maps, and `{field}` is {type}."),
                 ArrayType array => ("repeated ", array.Item),
                 MapType => ("repeated ", type),
-                _ when nulls == "OPTIONAL" => ("optional ", type),
+                _ when nullableRepresentation == "OPTIONAL" => ("optional ", type),
                 _ => ("", type),
             };
-            var typeName = DeclareType(item, isItem: type is ArrayType, nestedMessages);
+            var typeName = DeclareType(item, isArrayItem: type is ArrayType, nestedMessages);
             declarations.Append(
                 CultureInfo.InvariantCulture, $"{label}{typeName} {field} = {i + 1}{FormatFieldOptions(item)};\n");
         }
@@ -95,7 +95,7 @@ internal sealed class ProtoDefinition(string? nulls)
     }
 
     /// <summary>Returns the Protobuf name of a type, and adds the nested message or import that it needs.</summary>
-    private string DeclareType(SqlType type, bool isItem, StringBuilder nestedMessages)
+    private string DeclareType(SqlType type, bool isArrayItem, StringBuilder nestedMessages)
     {
         switch (type)
         {
@@ -126,7 +126,7 @@ internal sealed class ProtoDefinition(string? nulls)
 
         string ChooseScalar(string primitive, string wrapper)
         {
-            if (nulls != "WRAPPER" || isItem)
+            if (nullableRepresentation != "WRAPPER" || isArrayItem)
             {
                 return primitive;
             }

@@ -21,14 +21,14 @@ internal sealed class SchemaBasedFormat : RowFormat
     private readonly ConcurrentDictionary<(int? Id, Guid? Guid, string Message), SchemaReader> _readers = [];
 
     /// <exception cref="SqlException">The format cannot hold the columns, or there is no registry.</exception>
-    public SchemaBasedFormat(string name, IReadOnlyList<Column> columns, bool isWrapped, SchemaLocation place)
+    public SchemaBasedFormat(string name, IReadOnlyList<Column> columns, bool isWrapped, SchemaLocation location)
         : base(columns)
     {
         _formatName = name;
-        _location = place;
+        _location = location;
         if (UsesRegistry)
         {
-            place.RequireRegistry(name);
+            location.RequireRegistry(name);
         }
 
         _format = ToSchemaFormat(name);
@@ -67,7 +67,7 @@ internal sealed class SchemaBasedFormat : RowFormat
 
     /// <summary>Registers the schema that this format writes with as the newest version of the subject.</summary>
     /// <param name="onlyFirst">Whether to do nothing if the subject already has a schema.</param>
-    /// <exception cref="SqlException">The registry refuses it.</exception>
+    /// <exception cref="SqlException">The registry rejects the schema.</exception>
     public void Register(bool onlyFirst)
     {
         if (!UsesRegistry)
@@ -96,6 +96,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
     }
 
+    /// <summary>Finds the subject's newest version if its schema differs from the one derived from the columns.</summary>
     /// <returns>
     /// The newest version of the subject; null if it is the derived schema, or if the statement names a schema id.
     /// </returns>
@@ -146,15 +147,15 @@ internal sealed class SchemaBasedFormat : RowFormat
         return (object?[]?)value ?? new object?[Columns.Count];
     }
 
-    /// <summary>Writes as other programs do: with the newest schema of the topic.</summary>
-    /// <param name="valueOf">Makes the value for the schema's own type.</param>
+    /// <summary>Writes a value with the topic's newest schema, as an ordinary producer would.</summary>
+    /// <param name="valueOf">Creates the value to write, given the schema's type.</param>
     public void WriteWithNewestSchema(Func<SqlType, object?> valueOf, IBufferWriter<byte> destination)
     {
         var writer = UsesRegistry && _location.FindVersion() is { } newest ? CreateWriter(newest) : _writer.Value;
         writer.Write(valueOf(writer.Codec.Type), destination);
     }
 
-    /// <summary>Reads as other programs do: without regard to columns.</summary>
+    /// <summary>Reads a value with the schema it was written with, without converting it to the column types.</summary>
     public (object? Value, SqlType Type) ReadWithWriterSchema(ReadOnlySpan<byte> bytes)
     {
         var reader = GetOrCreateReader(bytes, out var frameLength);
@@ -199,29 +200,29 @@ internal sealed class SchemaBasedFormat : RowFormat
             return writer with { Convert = Conversion.Find(_type, writer.Codec.Type) };
         }
 
-        if (new SubjectVersions(_location, _derivedSchema, _type).FindForWriting() is not { } found)
+        if (new SubjectVersions(_location, _derivedSchema, _type).FindForWriting() is not { } existingVersion)
         {
             return CreateWriter(RegisterSchema(_derivedSchema));
         }
 
-        var foundWriter = CreateWriter(found);
-        return foundWriter with
+        var existingVersionWriter = CreateWriter(existingVersion);
+        return existingVersionWriter with
         {
-            Convert = Conversion.ToSchema(_type, foundWriter.Codec.Type),
-            Validator = _format == SchemaFormat.Json ? found.Schema.CreateJsonCodec() : null,
+            Convert = Conversion.ToSchema(_type, existingVersionWriter.Codec.Type),
+            Validator = _format == SchemaFormat.Json ? existingVersion.Schema.CreateJsonCodec() : null,
         };
     }
 
     private SchemaWriter CreateWriter(RegisteredSchema registered)
     {
-        var message = GetMessageIndexes(registered.Schema, _location.Settings.Name);
+        var messageIndexes = GetMessageIndexes(registered.Schema, _location.Settings.Name);
         var frame = new ArrayBufferWriter<byte>();
-        SchemaFrame.OfId(registered.Id, message).Write(frame);
-        var codec = SchemaCodec.Create(registered.Schema, message, padsDecimals: !_location.IsKey);
+        SchemaFrame.OfId(registered.Id, messageIndexes).Write(frame);
+        var codec = SchemaCodec.Create(registered.Schema, messageIndexes, padsDecimals: !_location.IsKey);
         return new SchemaWriter(frame.WrittenSpan.ToArray(), codec, value => value)
         {
             Rules = DataRules.Of(registered, RuleMode.Write),
-            Message = message
+            Message = messageIndexes
         };
     }
 
@@ -243,6 +244,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         frameLength = 0;
         if (!UsesRegistry)
         {
+            // Without a registry there is only the derived schema, so one reader suffices and no conversion is needed.
             return _readers.GetOrAdd(
                 (null, null, ""), _ => new SchemaReader(_writer.Value.Codec, new(() => value => value)));
         }
@@ -291,11 +293,12 @@ internal sealed class SchemaBasedFormat : RowFormat
         /// <summary>The data rules of the schema; null if it has none to run.</summary>
         public DataRules? Rules { get; init; }
 
+        /// <summary>The indexes that select the message type within a Protobuf file.</summary>
         public IReadOnlyList<int>? Message { get; init; }
 
         /// <summary>
-        /// Checks JSON against what a schema demands beyond types, such as required fields and enums; null for no
-        /// check.
+        /// Validates JSON against the schema's constraints other than types, such as required fields and enums. Null
+        /// disables validation.
         /// </summary>
         public IJsonReader? Validator { get; init; }
 
@@ -313,8 +316,8 @@ internal sealed class SchemaBasedFormat : RowFormat
             var result = Rules is null ? data.WrittenMemory : Rules.Run(data.WrittenMemory, Message);
             if (Validator is not null)
             {
-                using var unused = new Utf8JsonWriter(Stream.Null);
-                Validator.Read(result.Span, unused);
+                using var discardingWriter = new Utf8JsonWriter(Stream.Null);
+                Validator.Read(result.Span, discardingWriter);
             }
 
             destination.Write(result.Span);
@@ -327,6 +330,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         /// <inheritdoc cref="SchemaWriter.Rules"/>
         public DataRules? Rules { get; init; }
 
+        /// <inheritdoc cref="SchemaWriter.Message"/>
         public IReadOnlyList<int>? Message { get; init; }
 
         public object? Read(ReadOnlySpan<byte> data)

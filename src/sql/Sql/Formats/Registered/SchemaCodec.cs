@@ -3,8 +3,8 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>Turns data of one schema into values, and back. Safe for several threads.</summary>
-/// <param name="type">The type of the data as any reader of the format sees it, with the schema's field names.</param>
+/// <summary>Serializes and deserializes values with one schema. Thread-safe.</summary>
+/// <param name="type">The SQL type that corresponds to the schema, with the schema's own field names.</param>
 internal abstract class SchemaCodec(SqlType type)
 {
     public SqlType Type => type;
@@ -15,7 +15,7 @@ internal abstract class SchemaCodec(SqlType type)
     /// <exception cref="FormatException">The data is damaged.</exception>
     public abstract object? Read(ReadOnlySpan<byte> data);
 
-    /// <param name="messageIndexes">Which message of a Protobuf file the data is.</param>
+    /// <param name="messageIndexes">Selects the message type within a Protobuf file.</param>
     /// <param name="padsDecimals">For writing JSON, as in <see cref="SqlJsonCodec"/>.</param>
     /// <exception cref="FormatException">SQL has no types for the schema.</exception>
     public static SchemaCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, bool padsDecimals = false)

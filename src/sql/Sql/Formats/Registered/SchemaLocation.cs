@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Formats;
 
-/// <summary>What a statement says about the schema of keys or values.</summary>
+/// <summary>The options that a statement sets for the key schema or the value schema.</summary>
 /// <param name="Id">The id of the registered schema to write with; null to derive the schema from the columns.</param>
 /// <param name="Name">The name of the record or message; null for the default name.</param>
 /// <param name="Nulls">
@@ -11,8 +11,8 @@ namespace Milena.Sql.Formats;
 internal sealed record SchemaSettings(int? Id = null, string? Name = null, string? Nulls = null)
 {
     /// <summary>
-    /// For keys: the newest version of the subject when the source was created; null if SQL had derived it, or if it is
-    /// not known.
+    /// For keys: the newest version of the subject when the source was created. Null if that version was the schema
+    /// derived from the columns, or is unknown.
     /// </summary>
     public int? Version { get; init; }
 

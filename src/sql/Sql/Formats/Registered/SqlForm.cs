@@ -5,7 +5,8 @@ using Milena.Schemas;
 namespace Milena.Sql.Formats;
 
 /// <summary>
-/// SQL's values for the codecs: a struct is the array of its fields, and dates and times are their numbers.
+/// Tells the schema codecs how SQL represents values: a struct is an array of its field values, and dates and times are
+/// integers.
 /// </summary>
 internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 {
@@ -16,8 +17,8 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public static SqlType ToSqlType(DataType type) => ToSqlType(type, new(ReferenceEqualityComparer.Instance));
 
-    /// <summary>The position of the alternative that a union has; -1 if it has none.</summary>
-    /// <exception cref="FormatException">It has several, of which only one could be written.</exception>
+    /// <summary>Returns the index of the union's non-null alternative, or -1 if all alternatives are null.</summary>
+    /// <exception cref="FormatException">More than one alternative is set.</exception>
     public static int FindChosenIndex(object?[] choice)
     {
         var chosen = Array.FindIndex(choice, item => item is not null);
@@ -51,6 +52,7 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
         var fields = (object?[])value;
         var isUnchosenAlternative = type.Kind == DataKind.Choice && FindChosenIndex(fields) != position;
         field = isUnchosenAlternative ? null : fields[position];
+        // A null field that has a default in the schema is reported as absent.
         return field is not null || type.Fields[position].Type.Default is null;
     }
 
@@ -94,7 +96,8 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     public override string Describe(object value) => Convert.ToString(value, CultureInfo.InvariantCulture)!;
 
     /// <param name="structs">
-    /// The structs that are known. Without them, a struct that contains another twice would double the work.
+    /// A cache of converted structs. Without it, a struct type that is used twice would be converted twice, at every
+    /// level of nesting.
     /// </param>
     private static SqlType ToSqlType(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs) =>
         type.Kind switch

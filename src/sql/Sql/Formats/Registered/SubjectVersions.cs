@@ -7,17 +7,17 @@ namespace Milena.Sql.Formats;
 /// Chooses the version of a subject that columns are written with, if their statement names no schema id.
 /// </summary>
 /// <remarks>
-/// The choice depends on the columns and the subject, and not on how the statement was written. So it also holds for
-/// saved plans, and for ksqlDB's statements, which list inferred columns.
+/// The choice depends only on the columns and the subject, not on whether the statement listed its columns. The result
+/// is therefore the same for saved plans and for statements replayed from ksqlDB, which list their inferred columns.
 /// </remarks>
 /// <param name="derivedSchema">The schema that SQL derives from the columns.</param>
 /// <param name="columns">The type of a row, or of the only column if that is not wrapped.</param>
 internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema derivedSchema, SqlType columns)
 {
-    /// <summary>Each version costs a request.</summary>
+    /// <summary>Limits the search through older versions, because each one costs a registry request.</summary>
     private const int MaxOlderVersions = 100;
 
-    /// <returns>Null to register the derived schema.</returns>
+    /// <returns>The version to write with; null if the caller should register and use the derived schema.</returns>
     /// <exception cref="SqlException">Any schema for these columns would bypass the rules of the subject.</exception>
     public RegisteredSchema? FindForWriting()
     {
@@ -43,8 +43,8 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
             return null;
         }
 
-        // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with their first
-        // schema.
+        // The schema id is part of a key's bytes, and those bytes determine the partition and identify the table row.
+        // Keys must therefore keep the schema that they were first written with.
         var prefersDerivedSchema = location.IsKey || !newestMatches;
         if (prefersDerivedSchema && location.HasSchema(derivedSchema))
         {
@@ -106,13 +106,13 @@ internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema deri
             .OfType<RegisteredSchema>();
     }
 
-    /// <summary>Whether a statement without columns would take exactly these columns from a version.</summary>
+    /// <summary>Whether column inference from this version would yield exactly the columns being written.</summary>
     private bool InfersSameColumns(RegisteredSchema version) =>
         IsAllowedBySettings(version.Schema)
         && FindSqlType(version.Schema) is { } type
         && ColumnInference.ToColumnType(type, keepsNames: false) == columns;
 
-    /// <summary>Whether the statement's properties do not ask for another schema.</summary>
+    /// <summary>Whether the schema agrees with the statement's schema name and null representation.</summary>
     private bool IsAllowedBySettings(ParsedSchema schema) => location.Settings switch
     {
         { Nulls: not null } => false,

@@ -53,13 +53,13 @@ internal static class AggregateReader
             var function = CallUserCode(
                 call.Name, () => constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, values, null))!;
             // A decimal result gets the precision and scale of the column.
-            signature.Match(call.Types, out var bound);
+            signature.Match(call.Types, out var typeBindings);
             return createAggregate(
                 function,
                 call.Name,
                 new Columns(columns, isTuple, call.Types),
                 stateType,
-                Signature.Bind(resultType, bound));
+                Signature.Bind(resultType, typeBindings));
         }
     }
 
@@ -135,7 +135,7 @@ internal static class AggregateReader
     }
 
     /// <summary>Converts the argument columns to the function's input value. Several columns become a tuple.</summary>
-    /// <param name="queryTypes">Their types in the query.</param>
+    /// <param name="queryTypes">The SQL types of the arguments in the query.</param>
     private sealed class Columns(Type[] types, bool isTuple, IReadOnlyList<SqlType> queryTypes)
     {
         private readonly Func<object?, object?>[] _readers =
@@ -144,6 +144,7 @@ internal static class AggregateReader
             ? Type.GetType($"System.ValueTuple`{types.Length}")!.MakeGenericType(types)
             : null;
 
+        /// <summary>False if the row has a null for a parameter that is not a nullable value type.</summary>
         public bool HasRequiredValues(object?[] row) =>
             !types.Where((type, index) => row[index] is null && Nullable.GetUnderlyingType(type) is null).Any();
 

@@ -12,7 +12,7 @@ internal static class ExtensionFolder
     public static string Default => Path.Combine(AppContext.BaseDirectory, "ext");
 
     /// <summary>
-    /// Adds the functions in a folder to a catalog. Unusable functions are skipped, and never end the program.
+    /// Adds the functions in a folder to a catalog. An unusable function is reported and skipped; it is never fatal.
     /// </summary>
     /// <param name="report">
     /// Receives a message for each assembly and each problem. The flag is true for a problem.
@@ -28,7 +28,7 @@ internal static class ExtensionFolder
         {
             var folders = Directory.EnumerateDirectories(folder).Order(StringComparer.Ordinal).Prepend(folder);
             var files = folders.SelectMany(FindExtensionAssemblies).ToList();
-            return files.Aggregate(catalog, (known, file) => AddAssembly(known, file, report));
+            return files.Aggregate(catalog, (currentCatalog, file) => AddAssembly(currentCatalog, file, report));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -156,8 +156,8 @@ internal static class ExtensionFolder
         select (member, function);
 
     /// <summary>
-    /// Whether an assembly references <c>Milena.Sql.Api</c>. It is inspected without being loaded, because the other
-    /// assemblies are only dependencies.
+    /// Whether an assembly references <c>Milena.Sql.Api</c>. Only its metadata is read, because an assembly without
+    /// that reference is just a dependency and need not be loaded here.
     /// </summary>
     private static bool ReferencesApi(string file)
     {
