@@ -8,7 +8,7 @@ namespace Milena.Cli;
 /// <summary>Options and arguments that several commands have.</summary>
 internal static class Options
 {
-    /// <summary>For what cannot be undone: see <see cref="Session.Confirm"/>.</summary>
+    /// <summary>Skips the confirmation of an irreversible action. See <see cref="Session.Confirm"/>.</summary>
     public static Option<bool> Yes() => new("--yes", "-y") { Description = "do it without asking, as scripts must" };
 
     public static Option<bool> DryRun() => new("--dry-run") { Description = "check everything, and change nothing" };
@@ -22,7 +22,7 @@ internal static class Options
     public static Option<string[]> Set(string description) =>
         new("--set") { HelpName = "KEY=VALUE", Description = description, DefaultValueFactory = _ => [] };
 
-    /// <exception cref="CommandException">One has no equals sign.</exception>
+    /// <exception cref="CommandException">A text is not of the form KEY=VALUE.</exception>
     public static Dictionary<string, string> ParseAssignments(IEnumerable<string> texts)
     {
         var settings = new Dictionary<string, string>();
@@ -41,7 +41,7 @@ internal static class Options
         return settings;
     }
 
-    /// <summary>Lets an option take only these values, and completes them.</summary>
+    /// <summary>Restricts an option to the given values, and offers them for shell completion.</summary>
     public static void OneOf(this Option option, params string[] choices)
     {
         option.CompletionSources.Add(choices);
@@ -58,7 +58,8 @@ internal static class Options
     }
 
     /// <summary>
-    /// Completes these values, and refuses a near miss of one. Case does not count, and a server may know more values.
+    /// Offers the given values for shell completion, and rejects likely misspellings of them, ignoring case. Other values
+    /// are accepted, because the server may support more.
     /// </summary>
     public static void UsuallyOneOf(this Option option, params string[] choices)
     {

@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Milena.Cli;
 
 /// <summary>A progress bar that is redrawn on one line.</summary>
-internal sealed class Progress(Terminal terminal, string what, long total) : IDisposable
+internal sealed class Progress(Terminal terminal, string label, long total) : IDisposable
 {
     private const int Width = 30;
 
@@ -28,15 +28,15 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
         }
 
         _lastDrawnAt = Stopwatch.GetTimestamp();
-        var share = total > 0 ? Math.Clamp((double)done / total, 0, 1) : 1;
-        var filled = (int)(share * Width);
+        var fractionDone = total > 0 ? Math.Clamp((double)done / total, 0, 1) : 1;
+        var filled = (int)(fractionDone * Width);
         var bar = new string('#', filled) + new string('.', Width - filled);
-        var timeLeft = EstimateTimeLeft(share);
+        var timeLeft = EstimateTimeLeft(fractionDone);
         var estimate = timeLeft > TimeSpan.Zero ? $"  {timeLeft:g} left" : "";
-        OverwriteLine($"{what}  [{bar}] {share:P0}{estimate}");
+        OverwriteLine($"{label}  [{bar}] {fractionDone:P0}{estimate}");
     }
 
-    /// <summary>Takes the bar away, so that results begin on a clean line.</summary>
+    /// <summary>Erases the bar, so that results begin on a clean line.</summary>
     public void Dispose()
     {
         if (_lineLength > 0)
@@ -46,15 +46,15 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
         }
     }
 
-    private TimeSpan EstimateTimeLeft(double shareDone)
+    private TimeSpan EstimateTimeLeft(double fractionDone)
     {
-        if (shareDone is <= 0 or >= 1)
+        if (fractionDone is <= 0 or >= 1)
         {
             return TimeSpan.Zero;
         }
 
         var elapsedSeconds = Stopwatch.GetElapsedTime(_startedAt).TotalSeconds;
-        return TimeSpan.FromSeconds(Math.Ceiling(elapsedSeconds * (1 - shareDone) / shareDone));
+        return TimeSpan.FromSeconds(Math.Ceiling(elapsedSeconds * (1 - fractionDone) / fractionDone));
     }
 
     private void OverwriteLine(string line)

@@ -74,7 +74,7 @@ internal static class MirrorReports
                     .ConfigureAwait(false);
                 if (drill.Partitions.Count == 0)
                 {
-                    // Sums of 0 would read as a drill that has passed.
+                    // Fail instead of printing totals of 0, which would look like a successful drill.
                     throw new CommandException(
                         $"No topic follows the source, so no cutover is left. See: milena mirror status {session.Get(name)}",
                         ExitCodes.Failure);
@@ -162,6 +162,7 @@ internal static class MirrorReports
             entry.Known?.HeardAgo?.TotalSeconds),
         new("error", entry => entry.Known is null ? "No leader reports on it." : entry.Known.Error));
 
+    /// <summary>Shows the last round, meaning the last periodic copy, of each kind of data.</summary>
     private static Table<MirrorRound> CreateRoundsTable(MirrorStatus mirror) => new(
         mirror.Rounds,
         new("copied", round => round.Kind),
@@ -185,7 +186,7 @@ internal static class MirrorReports
     private static Table<KeyValuePair<string, string?>> CreateSettingsTable(MirrorStatus mirror) => new(
         mirror.Description.Settings, new("setting", pair => pair.Key), new("value", pair => pair.Value ?? "(hidden)"));
 
-    /// <summary>Scripts rely on the names and values in JSON, so these differ from the words in tables.</summary>
+    /// <summary>JSON uses other names and values than tables do, because scripts depend on the JSON ones.</summary>
     private static string GetHealthFieldName(Session session) => session.Output.IsJson ? "verdict" : "health";
 
     /// <inheritdoc cref="GetHealthFieldName"/>

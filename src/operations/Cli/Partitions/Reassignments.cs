@@ -15,7 +15,7 @@ internal static class Reassignments
     public static ClusterCommand CreateReassignCommand()
     {
         var selection = PartitionCommands.CreatePartitionsArgument(ArgumentArity.OneOrMore);
-        var to = new Option<string?>("--brokers")
+        var targetBrokers = new Option<string?>("--brokers")
         {
             HelpName = "N,...",
             Description = "those that are to hold the partitions  (default: all that respond)"
@@ -31,7 +31,7 @@ internal static class Reassignments
         {
             var partitions = await PartitionText.FindAsync(session.Admin, session.Get(selection)).ConfigureAwait(false);
             var currentReplicas = partitions.ToDictionary(pair => pair.Key, pair => pair.Value.Replicas);
-            var racksByBroker = await SelectBrokersWithRacksAsync(session, session.Get(to)).ConfigureAwait(false);
+            var racksByBroker = await SelectBrokersWithRacksAsync(session, session.Get(targetBrokers)).ConfigureAwait(false);
             var plan = PlanReassignment(currentReplicas, racksByBroker, session.Get(replicas));
             session.Output.WriteRows(
                 plan.OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal)
@@ -61,7 +61,7 @@ internal static class Reassignments
         }, "Each broker gets its share, and as few copies move as that allows.")
         {
             selection,
-            to,
+            targetBrokers,
             replicas,
             dryRun,
             wait,

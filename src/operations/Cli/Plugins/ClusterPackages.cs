@@ -5,7 +5,8 @@ using Milena.Operations.Connectors;
 namespace Milena.Cli.Plugins;
 
 /// <summary>
-/// What the commands for plug-ins do with <c>--worker</c>: they ask a node, which acts for its whole cluster.
+/// Implements the plug-in commands' <c>--worker</c> mode, which sends the request to a Connect worker that applies it to
+/// the whole cluster.
 /// </summary>
 internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) : IDisposable
 {
@@ -15,11 +16,11 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
           --worker URL       works on the whole cluster, through this Connect worker and with its feeds. --config FILE then has the credentials
         """;
 
-    /// <summary>A worker gives up a download after 30 minutes, and says why.</summary>
+    /// <summary>Longer than the worker's 30-minute download timeout, so that the worker's error is the one shown.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(40);
 
     /// <returns>Null without <c>--worker</c>.</returns>
-    /// <exception cref="CommandException">An option for this machine is given too.</exception>
+    /// <exception cref="CommandException">An option that applies only to local installation is also given.</exception>
     public static ClusterPackages? Open(Arguments options, Terminal terminal)
     {
         if (options.Find(Option) is null)
@@ -72,7 +73,7 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
         return catalog.Problems.Count == 0 ? exitCode : ExitCodes.Failure;
     }
 
-    /// <summary>Prints the problems that the worker names.</summary>
+    /// <summary>Fetches the worker's package catalog, and prints any problems that it reports.</summary>
     public async Task<PluginPackages> FindAsync(bool withFeeds)
     {
         var catalog = PluginPackages.Of(

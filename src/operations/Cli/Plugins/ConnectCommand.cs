@@ -3,7 +3,7 @@ using Milena.Connect.Hub;
 
 namespace Milena.Cli.Plugins;
 
-/// <summary>What the commands for connectors have in common.</summary>
+/// <summary>The base class of the plug-in commands, with their shared options and error handling.</summary>
 public abstract class ConnectCommand(PluginHost host) : ICommand
 {
     private protected const string Plugins = "--plugins";
@@ -12,7 +12,7 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
     private const string Data = "--data";
     private const string Config = "--config";
 
-    /// <summary>The options by which a command finds the folder of plug-ins.</summary>
+    /// <summary>The help text for the options that locate the plug-in folder.</summary>
     private protected const string PluginsHelp = """
           --plugins FOLDER   where plug-ins lie: by default in the folder "plugins" of the node's data directory, as a node has it with the same
                              --data DIR or --config FILE
@@ -42,11 +42,11 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
     /// <exception cref="CommandException">The arguments cannot be used.</exception>
     private protected abstract Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal);
 
-    /// <param name="more">Options of this command, besides those that all have.</param>
+    /// <param name="more">The command's own options, in addition to the shared ones.</param>
     private protected static Arguments ParseArguments(IReadOnlyList<string> arguments, params string[] more) =>
         new(arguments, [Plugins, Data, Config, .. more]);
 
-    /// <summary>The folders that a node with the same configuration looks into.</summary>
+    /// <summary>The folders from --plugins, or else those that a node with the same configuration would search.</summary>
     private protected IReadOnlyList<string> GetPluginPath(Arguments arguments)
     {
         if (arguments.Find(Plugins) is { Length: > 0 } folders)

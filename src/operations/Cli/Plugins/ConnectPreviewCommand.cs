@@ -5,7 +5,7 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Cli.Plugins;
 
-/// <summary>Tries the configuration of a connector.</summary>
+/// <summary>Validates a connector's configuration, and prints sample records of a source connector.</summary>
 public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host)
 {
     private const string Count = "--count";

@@ -11,14 +11,18 @@ using Milena.Connect.Runtime;
 namespace Milena.Cli.Plugins;
 
 /// <summary>
-/// Runs a worker without a group and without topics of its own, from the files of Kafka's <c>connect-standalone</c>.
+/// Runs a standalone Connect worker, which has no worker group and no internal topics. It reads the same files as
+/// Kafka's <c>connect-standalone</c>.
 /// </summary>
 /// <param name="openAllLogs">
-/// Creates logs that write every level. The worker filters them, because users change its levels while it runs.
+/// Creates an unfiltered logger factory. The worker filters by level itself, because users can change levels at run time.
 /// </param>
 public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactory> openAllLogs) : ConnectCommand(host)
 {
-    /// <summary>The command ends the actor system itself, after the tasks have stored their offsets.</summary>
+    /// <summary>
+    /// Akka's shutdown hook is off, because the command must stop the actor system only after the tasks have stored their
+    /// offsets.
+    /// </summary>
     private const string AkkaSettings = """
         akka.loglevel = WARNING
         akka.log-dead-letters = off
@@ -57,7 +61,7 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         var connectors = options.Words.Skip(1)
             .Select(file => (file, ConnectorFile.ReadRequest(file, terminal.Errors.WriteLine)))
             .ToList();
-        // Kafka's plugin.path may name single JAR files.
+        // Skip entries that are files: Kafka's plugin.path may list JAR files, and only folders are searched here.
         var folders = Host.ListOf(
             options.Find(Plugins) ?? worker.Options.Settings.GetValueOrDefault("plugin.path") ?? "")
             .Where(path => !File.Exists(path));

@@ -5,8 +5,8 @@ namespace Milena.Cli.Plugins;
 
 /// <summary>What the plug-in commands need from the program that hosts them.</summary>
 /// <param name="BuiltIn">Loads the connectors that come with the program.</param>
-/// <param name="ListOf">The folders in a value of <c>--plugins</c>.</param>
-/// <param name="PathOfNode">The folders that a node looks into when it is started with these arguments.</param>
+/// <param name="ListOf">Splits a <c>--plugins</c> value into folders.</param>
+/// <param name="PathOfNode">Returns the plug-in folders of a node that is started with the given arguments.</param>
 /// <param name="OpenLogs">Creates the logs for the warnings of a previewed connector.</param>
 public sealed record PluginHost(
     Func<IEnumerable<Assembly>> BuiltIn,

@@ -10,27 +10,31 @@ namespace Milena.Cli.Plugins;
 /// <summary>
 /// The properties of Kafka's standalone worker, split into what the worker, its client and its REST interface need.
 /// </summary>
-/// <param name="Client">The cluster and the login.</param>
+/// <param name="Client">The bootstrap servers and credentials.</param>
+/// <param name="Listen">The endpoint of the REST interface.</param>
 internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings Client, IPEndPoint Listen)
 {
     private const int DefaultPort = 8083;
 
     private static readonly string[] ClientPrefixes = ["", "producer.", "consumer.", "admin."];
 
-    /// <summary>They guard the REST interface of Kafka's worker. Ignoring them would leave it open.</summary>
+    /// <summary>
+    /// Unsupported settings that secure the REST interface in Kafka. They are rejected, because ignoring them would leave
+    /// the interface unprotected.
+    /// </summary>
     private static readonly string[] RestSecuritySettings = ["rest.extension.classes", "admin.listeners"];
 
     /// <exception cref="CommandException">
     /// The file cannot be read, or a setting is missing or not supported.
     /// </exception>
-    public static WorkerFile Read(string file, Action<string> tell)
+    public static WorkerFile Read(string file, Action<string> warn)
     {
         try
         {
             var options = ConnectOptions.OfStandalone(
-                UserFiles.ReadSettings(file, tell)
+                UserFiles.ReadSettings(file, warn)
                     .ToDictionary(setting => setting.Key, setting => (string?)setting.Value.Trim()),
-                tell);
+                warn);
             var settings = options.Settings.ToDictionary();
             if (Array.Find(RestSecuritySettings, name => !string.IsNullOrEmpty(settings.GetValueOrDefault(name)))
                 is { } unsupportedSetting)
@@ -50,8 +54,8 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
     }
 
     /// <summary>
-    /// Removes the settings of the cluster and the login. Kafka's files repeat them for each client, and here all share
-    /// one.
+    /// Removes the connection and authentication settings, and returns them without prefixes. Kafka's files repeat them
+    /// for the producer, consumer and admin client, whereas this worker uses a single client.
     /// </summary>
     private static Dictionary<string, string> ExtractConnectionSettings(Dictionary<string, string?> settings)
     {
@@ -121,6 +125,7 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
         return Dns.GetHostAddresses(host).OrderBy(ipAddress => ipAddress.AddressFamily).First();
     }
 
+    /// <summary>Matches the names of connection and authentication settings.</summary>
     [GeneratedRegex(@"^(bootstrap\.servers$|security\.protocol$|sasl\.|ssl\.)")]
     private static partial Regex LoginName();
 

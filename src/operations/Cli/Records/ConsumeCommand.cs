@@ -136,20 +136,20 @@ internal static class ConsumeCommand
 
     private static void ThrowIfIncomplete(int damagedRanges, DropReport undecoded)
     {
-        List<string> gaps = [];
+        List<string> problems = [];
         if (damagedRanges > 0)
         {
-            gaps.Add($"The output lacks records that are damaged or deleted. Ranges skipped: {damagedRanges}.");
+            problems.Add($"The output lacks records that are damaged or deleted. Ranges skipped: {damagedRanges}.");
         }
 
         if (undecoded.Total > 0)
         {
-            gaps.Add($"The filter cannot judge records that are not decoded. {undecoded}");
+            problems.Add($"The filter cannot judge records that are not decoded. {undecoded}");
         }
 
-        if (gaps.Count > 0)
+        if (problems.Count > 0)
         {
-            throw new CommandException(string.Join(' ', gaps), ExitCodes.Failure);
+            throw new CommandException(string.Join(' ', problems), ExitCodes.Failure);
         }
     }
 

@@ -68,7 +68,7 @@ internal static class KeyCommands
                     nextVersion,
                     session.Stopped)
                     .ConfigureAwait(false);
-                // The output ends at the version of the first page, however fast the key grows.
+                // Stop at the key's version as of the first page, so that concurrent appends cannot prolong the read.
                 lastVersion = Math.Min(lastVersion, page.Version);
                 foreach (var record in page.Records.Where(record => record.Offset <= lastVersion))
                 {
@@ -149,6 +149,7 @@ internal static class KeyCommands
                 var topic = session.Get(key.Topic);
                 using var schemas = RecordOptions.ConnectToRegistry(session, key.Registry);
                 var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
+                // With --delete, the only record is a tombstone.
                 List<KeyRecord<byte[]>> records = [new(null, recordHeaders)];
                 if (!session.Get(delete))
                 {
@@ -188,7 +189,7 @@ internal static class KeyCommands
         { key.Topic, key.Key, expect, values, file, delete, headers, id, key.Format, valueFormat, key.Registry };
     }
 
-    /// <summary>All lines are kept until they are sent, so reading ends at the limits of an append.</summary>
+    /// <summary>Buffers all lines for one atomic append, and fails as soon as they exceed the limits of an append.</summary>
     private static List<byte[]> ReadAndEncodeLines(
         Session session, string? file, Func<string, byte[]> encode, bool skipsBlank)
     {
@@ -230,8 +231,8 @@ internal static class KeyCommands
         return values;
     }
 
-    /// <param name="place">Where the text comes from, for the error.</param>
-    private static T ParseUserInput<T>(string place, Func<T> parse)
+    /// <param name="inputName">Names the input in the error message, such as "--value" or "Line 3".</param>
+    private static T ParseUserInput<T>(string inputName, Func<T> parse)
     {
         try
         {
@@ -239,7 +240,7 @@ internal static class KeyCommands
         }
         catch (FormatException e)
         {
-            throw new CommandException($"{place}: {e.Message}");
+            throw new CommandException($"{inputName}: {e.Message}");
         }
     }
 

@@ -4,7 +4,7 @@ using Milena.Operations.Records;
 
 namespace Milena.Cli.Records;
 
-/// <summary><c>milena log</c>: what the files of a partition hold, without a broker.</summary>
+/// <summary><c>milena log</c>: dumps a partition's log segment files, without contacting a broker.</summary>
 internal static class LogCommand
 {
     public static Command Create()
@@ -70,7 +70,7 @@ internal static class LogCommand
         return [path];
     }
 
-    /// <summary>Takes the topic and partition from the directory's name, as brokers form it.</summary>
+    /// <summary>Parses the topic and partition from a directory name such as orders-0.</summary>
     private static (string Topic, int Partition) ParsePartitionDirectory(string file)
     {
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(file))) ?? "";

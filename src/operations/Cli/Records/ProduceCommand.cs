@@ -105,7 +105,8 @@ internal static class ProduceCommand
 
             try
             {
-                // A file is checked whole, so that it can be corrected and sent again without duplicates.
+                // Validate a whole file before sending anything, so that the user can fix an error and run the command
+                // again without producing duplicates.
                 if (input is { CanRepeat: true })
                 {
                     foreach (var _ in EncodeRecords())
@@ -166,7 +167,7 @@ internal static class ProduceCommand
             DefaultValueFactory = _ => [],
         };
 
-    /// <summary>A blank line is an empty value where the format has one, and is passed over elsewhere.</summary>
+    /// <summary>A blank line is skipped, except in formats where it is a valid empty value.</summary>
     public static bool SkipsBlankLines(string? format) => format is not (null or "text" or "hex" or "base64");
 
     private static bool IsSkippedLine(string? line, string? separator, string? valueFormat)

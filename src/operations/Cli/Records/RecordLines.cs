@@ -6,7 +6,7 @@ namespace Milena.Cli.Records;
 /// <summary>The lines that <c>milena produce</c> reads: from a file, a pipe or the keyboard.</summary>
 internal sealed class RecordLines : IDisposable
 {
-    /// <summary>Null for the keyboard.</summary>
+    /// <summary>The input file or pipe; null if lines are read from the keyboard.</summary>
     private readonly Stream? _stream;
     private readonly Encoding? _encoding;
     private readonly long _startPosition;
@@ -27,7 +27,7 @@ internal sealed class RecordLines : IDisposable
         else if (Console.IsInputRedirected)
         {
             _stream = UserFiles.OpenInput();
-            // The code page of a Windows console describes the keyboard. It says nothing about files and pipes.
+            // On Windows, assume UTF-8: the console's code page applies only to keyboard input, not to files and pipes.
             _encoding = OperatingSystem.IsWindows()
                 ? Encoding.UTF8
                 : Encoding.GetEncoding(Console.InputEncoding.CodePage);

@@ -6,7 +6,7 @@ using Milena.Schemas.Serdes;
 
 namespace Milena.Cli.Records;
 
-/// <summary>What commands for records have in common.</summary>
+/// <summary>Options and helpers shared by the commands that read or write records.</summary>
 internal static class RecordOptions
 {
     public static Option<string?> Registry() =>
@@ -17,12 +17,12 @@ internal static class RecordOptions
         };
 
     /// <param name="name">Such as <c>--key-format</c>.</param>
-    public static Option<string?> Format(string name, string what, params string[] formats)
+    public static Option<string?> Format(string name, string description, params string[] formats)
     {
         var option = new Option<string?>(name)
         {
             HelpName = "FORMAT",
-            Description = $"{what}: {string.Join(", ", formats)}",
+            Description = $"{description}: {string.Join(", ", formats)}",
         };
         option.OneOf(formats);
         return option;
@@ -45,7 +45,7 @@ internal static class RecordOptions
                 Retries = 0,
                 RequestTimeout = ResponseTimeout.FromSeconds(5),
                 BasicAuth = login.BasicAuth,
-                // A user in the address wins over the settings, as for other commands.
+                // Credentials in the URL (user:password@host) take precedence over the settings, as in other commands.
                 BearerToken = login.BasicAuth is null && !urls.Contains('@') ? login.BearerToken : null,
                 Handler = ServiceHttp.HandlerOf(
                     session.Settings, hasTls: urls.Contains("https:", StringComparison.OrdinalIgnoreCase)),
@@ -57,7 +57,7 @@ internal static class RecordOptions
         }
     }
 
-    /// <summary>A record on one line, for people.</summary>
+    /// <summary>Formats a record as one human-readable line.</summary>
     public static string FormatLine(ShownRecord record) => SafeText.Line(string.Create(
         System.Globalization.CultureInfo.InvariantCulture,
         $"{record.Time.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff}Z  {record.Partition}:{record.Offset}  {record.Key?.Text ?? "-"}  "

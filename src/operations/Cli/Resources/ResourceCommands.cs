@@ -15,9 +15,10 @@ namespace Milena.Cli.Resources;
 /// </summary>
 internal static class ResourceCommands
 {
+    /// <summary>How many names to list in the warning about resources that are not in the file.</summary>
     private const int MaxKeptShown = 5;
 
-    /// <summary>How long the nodes may take to hear of the changes.</summary>
+    /// <summary>How long to wait for applied changes to become visible in the cluster.</summary>
     private static readonly TimeSpan PropagationTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -139,11 +140,11 @@ internal static class ResourceCommands
             session.Confirm(yes, "This cannot be undone.");
         }
 
-        // Ctrl+C ends the run between two changes, so that it is known what was done.
+        // Ctrl+C takes effect only between changes, so that the output shows exactly which changes were applied.
         var stopped = session.Stopped;
-        foreach (var (done, change) in changes.Index())
+        foreach (var (appliedCount, change) in changes.Index())
         {
-            var progressNote = $"\n{done} of {ErrorText.Count(changes.Count, "change")} were made, as listed. Apply the file again for the others.";
+            var progressNote = $"\n{appliedCount} of {ErrorText.Count(changes.Count, "change")} were made, as listed. Apply the file again for the others.";
             if (stopped.IsCancellationRequested)
             {
                 throw new CommandException($"Stopped.{progressNote}", ExitCodes.Failure);
@@ -205,6 +206,7 @@ internal static class ResourceCommands
     {
         foreach (var change in changes)
         {
+            // The symbols +, ~ and - stand for addition, update and deletion, in the order of the enum.
             session.Output.WriteResult(
                 $"{"+~-"[(int)change.Action]} {change.Title}",
                 ("action", FormatAction(change)),
@@ -226,7 +228,7 @@ internal static class ResourceCommands
         session.Output.Flush();
     }
 
-    /// <summary>A sentence for people. JSON has only the changes.</summary>
+    /// <summary>Prints a message in text mode only. JSON output contains nothing but the changes.</summary>
     private static void PrintUnlessJson(Session session, string sentence)
     {
         if (!session.Output.IsJson)
@@ -263,9 +265,10 @@ internal static class ResourceCommands
         return new CommandException(prefix + secrets.Hide(reason) + suffix, exitCode);
     }
 
+    /// <summary>The plan for one resource file, with a callback that plans again to see which changes remain.</summary>
     private sealed record FileRun(ResourcePlan Plan, Secrets Secrets, Func<Task<ResourcePlan>> PlanAgainAsync);
 
-    /// <summary>What <c>plan</c> and <c>apply</c> share.</summary>
+    /// <summary>The arguments and the planning step that <c>plan</c> and <c>apply</c> share.</summary>
     private sealed class PlanArguments
     {
         private readonly ServiceOptions _services = new();
@@ -289,7 +292,7 @@ internal static class ResourceCommands
 
         public IReadOnlyList<Option> All => [_prune, _secrets, _unchecked, .. _services.All];
 
-        /// <summary>Makes the plan, and hands it on unless something in it is refused.</summary>
+        /// <summary>Computes the plan and passes it to <paramref name="work"/>. Throws if the plan has errors.</summary>
         public async Task<int> RunAsync(Session session, Func<FileRun, Task<int>> work)
         {
             var path = session.Get(File);

@@ -22,7 +22,7 @@ internal sealed class ResourceFile
 
     private ResourceFile(string path) => _folder = Path.GetDirectoryName(path) ?? "";
 
-    /// <summary>The keys by which a rule names resources. The cluster has no name.</summary>
+    /// <summary>The YAML keys under which an ACL lists resource names. The cluster is absent, because it has no name.</summary>
     public static IReadOnlyDictionary<string, AclResourceType> RuleKeys { get; } = new Dictionary<string, AclResourceType>
     {
         ["topics"] = AclResourceType.Topic,
@@ -92,7 +92,8 @@ internal sealed class ResourceFile
             ArePrefixes = ReadOptional(fields, "prefixed", ReadBoolean),
         };
 
-        // A scope has no tokens and users. Their ACLs are those that groups of these names would get.
+        // AccessScope cannot express delegation tokens or users. So create group ACLs for those names, and then change
+        // their resource type.
         List<AclRule> acls = [];
         foreach (var (key, type) in RuleKeys)
         {
@@ -233,7 +234,7 @@ internal sealed class ResourceFile
     private List<T> ReadEach<T>(IEnumerable<YamlValue> values, Func<YamlValue, T> read)
         where T : class => [.. values.Select(value => ReadOrRecordError(() => read(value))).OfType<T>()];
 
-    /// <summary>Notes a mistake and goes on, so that one run shows the mistakes of all resources.</summary>
+    /// <summary>Records an error and continues, so that one run reports the errors of all resources.</summary>
     private T? ReadOrRecordError<T>(Func<T?> read)
         where T : class
     {
@@ -328,7 +329,8 @@ internal sealed class ResourceFile
         return new(
             fields.GetValueOrDefault("version")?.Count,
             format,
-            // JSON that a comment has cut short is invalid, and the registry refuses it.
+            // Only Protobuf needs the check for lines swallowed by a comment. A JSON schema truncated that way is
+            // invalid, so the registry rejects it.
             format == "PROTOBUF" ? ReadCode(definition, Comments.Json) : ReadTextOrFile(definition),
             ReadOptional(fields, "references", links => links.Items.Select(ReadSchemaReference).ToList()) ?? [],
             ReadOptional(fields, "metadata", ReadJsonObject),
@@ -336,14 +338,14 @@ internal sealed class ResourceFile
             schema.Line);
     }
 
-    /// <summary>Reads a schema's metadata or rule set. One that contains a secret comes from a variable.</summary>
+    /// <summary>Reads a schema's metadata or rule set, which comes from an environment variable if it has secrets.</summary>
     private string ReadJsonObject(YamlValue value)
     {
         var isVariable = value.IsMap && value.Entries is [("env", _)];
         string text;
         if (isVariable)
         {
-            // Without the whole object, the version cannot be distinguished from others.
+            // The variable is required, because the whole object is needed to match this version with registered ones.
             var variable = ResolveValue(value);
             text = variable.Text
                 ?? throw value.CreateError($"'{value.Name}' is needed, and {variable.Source} does not exist.");
@@ -391,7 +393,7 @@ internal sealed class ResourceFile
         var text = ReadCode(script, Comments.Sql);
         return SqlScript.Split(text).Select(statement => new SqlResource(statement.Text, GetLine(statement.Start)));
 
-        // A map names another file, whose statements all get the line of that map.
+        // A map is a {file: PATH} reference. All statements from that file report the line of the reference.
         int GetLine(int position) =>
             script.IsMap ? script.Line : script.TextLine + TextPlace.Of(text, position).Line - 1;
     }
@@ -423,7 +425,7 @@ internal sealed class ResourceFile
     private Given ReadVariableOrFile(YamlValue value) => value.Entries switch
     {
         [("env", var name)] => new(Environment.GetEnvironmentVariable(ReadName(name)), $"the variable {name.Text}"),
-        // Editors and echo end a file with a line break that is not meant.
+        // Editors and echo append a line break, which is not part of the value.
         [("file", var path)] => new(ReadFile(path)?.TrimEnd('\r', '\n'), $"the file {path.Text}"),
         _ => throw value.CreateError(
             $"'{value.Name}' takes one value, {{env: NAME}} or {{file: PATH}}. Put a value that begins with {{ in quotes."),
@@ -447,7 +449,10 @@ internal sealed class ResourceFile
             comments.Blank(code).Where(character => !char.IsWhiteSpace(character));
     }
 
-    /// <summary>A schema or a script. These are printed and stored, so they do not come from variables.</summary>
+    /// <summary>
+    /// Reads a schema or script, inline or from a file. Environment variables, which may hold secrets, are not allowed,
+    /// because this text is printed and stored.
+    /// </summary>
     private string ReadTextOrFile(YamlValue value)
     {
         if (!value.IsMap)
