@@ -9,7 +9,7 @@ using Milena.Operations.Diagnostics;
 namespace Milena.Cli;
 
 /// <summary>
-/// One run of a <see cref="ClusterCommand"/>: what the user has typed, the cluster, and where results go.
+/// The context of one <see cref="ClusterCommand"/> invocation: parsed arguments, cluster connections and output.
 /// </summary>
 internal sealed class Session : IAsyncDisposable
 {
@@ -43,7 +43,7 @@ internal sealed class Session : IAsyncDisposable
     /// <summary>The file of <c>--config</c>; null if there is none.</summary>
     public string? ConfigFile => Get(_shared.Config);
 
-    /// <summary>What the file of <c>--config</c> says, with the saved login for the brokers.</summary>
+    /// <summary>The settings from the <c>--config</c> file, combined with the saved login for the brokers.</summary>
     public ClientSettings Settings => _settings.Value;
 
     /// <summary>Connects when it is first used.</summary>
@@ -51,19 +51,19 @@ internal sealed class Session : IAsyncDisposable
 
     public AdminClient Admin => Client.Admin;
 
-    /// <summary>The source of every state that a command shows of brokers, log directories and topics.</summary>
+    /// <summary>Reads the health of brokers, log directories and topics. All commands get these states from here.</summary>
     public HealthReader Health => new(Admin, _transport is null ? null : _transport.WhenUnreachable);
 
-    /// <summary>The service that the command asks, where it is not the brokers.</summary>
+    /// <summary>The HTTP client, for commands that call a service instead of the brokers.</summary>
     public ServiceClient Http => _http.Value;
 
     /// <summary>
-    /// Completes with the reason and a remedy when none of the brokers that the user has named can be reached, and no
-    /// other has responded before.
+    /// Completes with the reason and a remedy when no bootstrap server can be reached, unless another broker has
+    /// already responded.
     /// </summary>
     public Task<string> Unreachable => _unreachable.Task;
 
-    /// <summary>The brokers that the user has named.</summary>
+    /// <summary>The bootstrap servers, from the command line, the settings, the environment or the default.</summary>
     public string Server => Get(_shared.Server) ?? GetDefaultServer(Settings);
 
     /// <summary>
@@ -91,7 +91,7 @@ internal sealed class Session : IAsyncDisposable
     /// <summary>Whether the user has given an option.</summary>
     public bool Has(Option option) => _parsed.GetResult(option) is { Implicit: false };
 
-    /// <summary>Has the user agree to something that cannot be undone.</summary>
+    /// <summary>Asks the user to confirm an irreversible action, unless <c>--yes</c> was given.</summary>
     /// <param name="yes">The command's <see cref="Options.Yes"/>.</param>
     /// <param name="loss">What will be lost, as a sentence.</param>
     /// <exception cref="CommandException">The user does not agree, or there is no user to ask.</exception>
@@ -114,7 +114,7 @@ internal sealed class Session : IAsyncDisposable
         }
     }
 
-    /// <summary>A bar for work that takes long; nothing where there is no screen.</summary>
+    /// <summary>Creates a progress bar, which is shown only on an interactive terminal.</summary>
     /// <param name="total">The amount of work, in any unit.</param>
     public Progress Progress(string what, long total) => new(Terminal, what, total);
 

@@ -12,7 +12,7 @@ using Map = System.Collections.Generic.List<(string Key, object? Value)>;
 namespace Milena.Cli.Resources;
 
 /// <summary>
-/// Writes resources as <see cref="ResourceFile"/> reads them. Each secret becomes the name of a variable.
+/// Writes resources in the format that <see cref="ResourceFile"/> reads. Secrets become environment variable references.
 /// </summary>
 internal sealed partial class ResourceWriter
 {
@@ -86,7 +86,7 @@ internal sealed partial class ResourceWriter
     ];
 
     /// <summary>
-    /// Quotes what other readers of YAML, such as formatters, would take for something else than this text.
+    /// Chooses a quoting style, so that other YAML tools, such as formatters, read back exactly the same string.
     /// </summary>
     private static ScalarStyle ChooseScalarStyle(string text)
     {
@@ -117,9 +117,11 @@ internal sealed partial class ResourceWriter
         _ => char.IsControl(character),
     };
 
+    /// <summary>Matches text that needs no quotes: a simple name or an integer, but not words like yes, off or null.</summary>
     [GeneratedRegex(@"^(?!(?i:y|n|yes|no|on|off|null)\z)(?:[A-Za-z_][A-Za-z0-9_./,-]*|-?[1-9][0-9]{0,14}|0)\z")]
     private static partial Regex Plain();
 
+    /// <summary>Matches the characters that become underscores in the name of an environment variable.</summary>
     [GeneratedRegex("[^A-Z0-9]+")]
     private static partial Regex NotInVariable();
 

@@ -6,16 +6,16 @@ using YamlDotNet.Core.Events;
 
 namespace Milena.Cli.Resources;
 
-/// <summary>Something in a file is wrong. The message never quotes a setting's value, which may be a secret.</summary>
+/// <summary>An error at a line of a resource file. The message never quotes a setting's value, which may be a secret.</summary>
 internal sealed class FileMistake(long line, string message) : Exception(message)
 {
     public int Line { get; } = (int)line;
 }
 
 /// <summary>
-/// A part of a YAML or JSON document, with its line. Every scalar is text as it was written: no type is guessed.
+/// A node of a YAML or JSON document, with its line number. Scalars keep their original text; no type is inferred.
 /// </summary>
-/// <remarks>All members throw a <see cref="FileMistake"/> for a part that is not what the caller expects.</remarks>
+/// <remarks>The accessors throw a <see cref="FileMistake"/> if the node is not of the requested kind.</remarks>
 internal sealed class YamlValue
 {
     private const int MaxDepth = 32;
@@ -33,7 +33,7 @@ internal sealed class YamlValue
         Line = (int)line;
     }
 
-    /// <summary>The key that it stands under.</summary>
+    /// <summary>The key under which this node appears in the enclosing map.</summary>
     public string Name { get; private set; }
 
     /// <summary>The line of its key, or its own line if it has no key.</summary>
@@ -65,7 +65,8 @@ internal sealed class YamlValue
     }
 
     /// <summary>
-    /// The text with a line break, or several, wherever the file has one. Without a <c>|</c>, YAML joins the lines.
+    /// The text with at least one line break wherever the file has one. In contrast, <see cref="Text"/> follows YAML,
+    /// which folds lines into one unless the scalar is a literal block (<c>|</c>).
     /// </summary>
     public string UnfoldedText
     {
@@ -76,7 +77,7 @@ internal sealed class YamlValue
                 return Text;
             }
 
-            // YAML keeps a line break that an empty line follows.
+            // YAML preserves a line break that is followed by an empty line, so double each line break and parse again.
             var sourceText = _fileText[(int)_scalar.Start.Index..(int)_scalar.End.Index];
             var parser = new Parser(new StringReader($"- {sourceText.ReplaceLineEndings("\n\n  ")}"));
             while (parser.MoveNext() && parser.Current is not Scalar)
@@ -109,6 +110,7 @@ internal sealed class YamlValue
     public IReadOnlyList<(string Key, YamlValue Value)> Entries =>
         _entries ?? throw CreateError($"'{Name}' takes lines of 'name: value'. For none, write {{}}.");
 
+    /// <summary>The scalar parsed as a positive integer, such as a partition count.</summary>
     public int Count
     {
         get
@@ -144,7 +146,7 @@ internal sealed class YamlValue
 
             var root = ReadValue(parser, text, "the file", [], 0);
             parser.Consume<DocumentEnd>();
-            // Templates often end with a separator that nothing follows.
+            // Templates often end with a trailing document separator (---), so allow empty documents.
             while (parser.TryConsume<DocumentStart>(out var next))
             {
                 if (!ReadValue(parser, text, "the file", [], 0).IsBlank)
@@ -172,7 +174,7 @@ internal sealed class YamlValue
     public FileMistake CreateError(string message) => new(Line, message);
 
     /// <summary>
-    /// The entries of a map that has no other keys than these. A key without a value is an empty map.
+    /// Returns the map's entries, and rejects any key not in <paramref name="known"/>. A blank node counts as an empty map.
     /// </summary>
     public Dictionary<string, YamlValue> Fields(params IReadOnlyList<string> known)
     {
@@ -186,7 +188,7 @@ internal sealed class YamlValue
         return fields;
     }
 
-    /// <returns>The choice as the caller writes it, whatever its case in the file.</returns>
+    /// <summary>Returns the element of <paramref name="choices"/> that equals the scalar, ignoring case.</summary>
     public string OneOf(params IReadOnlyList<string> choices) =>
         choices.FirstOrDefault(choice => choice.Equals(Text, StringComparison.OrdinalIgnoreCase))
             ?? throw CreateError($"'{Name}' is one of {string.Join(", ", choices)}, not '{Text}'.");
@@ -196,7 +198,7 @@ internal sealed class YamlValue
         var startLine = GetLineNumber(error.Start, lines);
         if (error.Message.Contains(" tab ", StringComparison.Ordinal))
         {
-            // For a tab, the parser names the line on which the map begins.
+            // The parser reports a tab at the first line of the enclosing map, so search for the actual line.
             var tabIndex = Array.FindIndex(lines, startLine - 1, line => line.TrimStart(' ').StartsWith('\t'));
             if (tabIndex >= 0)
             {
@@ -204,7 +206,8 @@ internal sealed class YamlValue
             }
         }
 
-        // Text from a web page has no-break spaces. The parser takes them for letters, and fails only in a later line.
+        // Text copied from a web page may contain no-break spaces. The parser treats them as letters and fails only
+        // on a later line.
         var spaceIndex = Array.FindIndex(lines, 0, GetLineNumber(error.End, lines), HasMisplacedNoBreakSpace);
         if (spaceIndex >= 0)
         {
@@ -247,7 +250,7 @@ internal sealed class YamlValue
 
         if (start is Scalar && !start.Anchor.IsEmpty)
         {
-            // It would silently cut the first word off a value such as '&a b'.
+            // Allowing anchors on scalars would silently drop the first word of a value such as '&a b'.
             throw value.CreateError(
                 "A value that begins with & is an anchor in YAML, and only maps and lists may have one. Put it in quotes.");
         }

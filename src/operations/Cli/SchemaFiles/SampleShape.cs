@@ -3,18 +3,21 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Cli.SchemaFiles;
 
-/// <summary>The types of all values that samples have at one place.</summary>
+/// <summary>Collects the types found at one JSON path across sample records, and derives a schema from them.</summary>
 internal sealed class SampleShape
 {
     private readonly OrderedDictionary<string, SampleShape> _members = [];
 
-    /// <summary>The types by their names in JSON Schema.</summary>
+    /// <summary>The JSON Schema names of the types seen so far.</summary>
     private readonly SortedSet<string> _types = new(StringComparer.Ordinal);
     private SampleShape? _items;
     private int _valueCount;
     private int _objectCount;
 
-    /// <summary>Null comes first, because an Avro default belongs to a union's first type. Integers are among the numbers.</summary>
+    /// <summary>
+    /// The types to emit. "null" comes first, because an Avro default must match the union's first type. "integer" is
+    /// omitted if "number", which includes it, is present.
+    /// </summary>
     private IEnumerable<string> Types => _types.Where(type => type != "integer" || !_types.Contains("number")).OrderBy(type => type != "null");
 
     public void Add(JsonElement value)
@@ -48,8 +51,8 @@ internal sealed class SampleShape
         }
     }
 
-    /// <param name="name">The name of a record here. Records within it get their field's name appended.</param>
-    /// <remarks>Where the samples have only null or empty lists, the type is a string.</remarks>
+    /// <param name="name">The record name to use for an object. Nested records append their field name to it.</param>
+    /// <remarks>The type defaults to string where the samples contain only nulls or empty arrays.</remarks>
     public JsonNode ToAvro(string name, bool isOptional = false)
     {
         var types = Types.Where(type => type != "null").DefaultIfEmpty("string").Select(type => type switch
@@ -105,7 +108,7 @@ internal sealed class SampleShape
                 new JsonObject(_members.Select(member => new KeyValuePair<string, JsonNode?>(member.Key, member.Value.ToJsonSchema())));
             schema["required"] =
                 new JsonArray([.. _members.Where(member => member.Value._valueCount == _objectCount).Select(member => (JsonNode)member.Key)]);
-            // Registries accept a new member in a later version only if the object is closed.
+            // Registries let a later version add a property only if this version forbids additional properties.
             schema["additionalProperties"] = false;
         }
 

@@ -46,7 +46,7 @@ public sealed class SchemaDeriveCommand : ICommand
                     $"{path} must hold JSON objects that follow each other, and nothing else.");
             var schema = format == SchemaFormat.Avro ? shape.ToAvro(name) : shape.ToJsonSchema(name);
             var text = schema.ToJsonString(OutputOptions);
-            // Members of JSON may have names that Avro does not allow.
+            // Validate the result, because JSON property names may be illegal in Avro.
             ParsedSchema.Parse(format, text);
             await terminal.Output.WriteLineAsync(text);
             return ExitCodes.Success;
@@ -57,7 +57,7 @@ public sealed class SchemaDeriveCommand : ICommand
         }
     }
 
-    /// <returns>Null if the text has no value, or one that is no object.</returns>
+    /// <returns>Null if the text contains no JSON value, or if a top-level value is not an object.</returns>
     private static SampleShape? ReadSamples(string text)
     {
         SampleShape? shape = null;

@@ -12,7 +12,7 @@ internal sealed record SchemaFile(
 {
     public static readonly string[] Options = ["--subject", "--registry", "--config", "--type", "--reference"];
 
-    /// <summary>For the help of the commands that take a file.</summary>
+    /// <summary>The help text for the options shared by the commands that take a schema file.</summary>
     public const string OptionsHelp = """
           --subject NAME                   such as orders-value, for the values of the topic orders
           --registry URL                   (default: http://127.0.0.1:8081)
@@ -36,7 +36,7 @@ internal sealed record SchemaFile(
         return new SchemaFile(path, format, text, [.. arguments.All("--reference").Select(ParseReference)]);
     }
 
-    /// <summary>The body of requests about the schema.</summary>
+    /// <summary>Builds the request body for registering or checking the schema.</summary>
     public JsonObject ToJson()
     {
         var body = new JsonObject { ["schema"] = Text, ["schemaType"] = Format.ToString().ToUpperInvariant() };

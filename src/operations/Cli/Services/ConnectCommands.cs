@@ -97,11 +97,11 @@ internal static class ConnectCommands
                 throw new CommandException("The settings are missing. Give them with --file FILE or --set KEY=VALUE.");
             }
 
-            // Without a class the settings cannot be all that a connector has. The worker merges them, so secrets need
-            // not be read and sent again.
+            // Settings without connector.class cannot be a complete configuration, so send them as a PATCH. The worker
+            // merges them into the existing settings, so secrets need not be read and sent again.
             var isPartial = session.Get(file) is null && !config.ContainsKey("connector.class");
-            var keepsOthers = session.Get(keep) || session.Has(unset) || isPartial;
-            var method = keepsOthers ? HttpMethod.Patch : HttpMethod.Put;
+            var keepsExistingSettings = session.Get(keep) || session.Has(unset) || isPartial;
+            var method = keepsExistingSettings ? HttpMethod.Patch : HttpMethod.Put;
             var response = await session.Http.RequestAsync(
                 method, $"{GetConnectorPath(session.Get(name))}/config", config)
                 .ConfigureAwait(false);
@@ -110,7 +110,7 @@ internal static class ConnectCommands
                 session.Warn(warnings.AsArray().Select(warning => $"{warning?["message"]}"));
             }
 
-            var keptNote = keepsOthers ? ", and keeps its others" : "";
+            var keptNote = keepsExistingSettings ? ", and keeps its others" : "";
             session.Output.WriteResult(
                 $"The connector '{session.Get(name)}' has these settings now{keptNote}. "
                     + $"To see how it is: milena connect status {session.Get(name)}",

@@ -5,7 +5,7 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Cli.Services;
 
-/// <summary><c>milena connect status</c>. It says of a connector what the doctor and the console say.</summary>
+/// <summary><c>milena connect status</c>. Uses the same diagnoses as <c>milena doctor</c> and the console.</summary>
 internal static class ConnectStatus
 {
     public static ClusterCommand Create(Argument<string[]> names) =>
@@ -65,7 +65,7 @@ internal static class ConnectStatus
             return;
         }
 
-        // People read the sentences below the table, where they are not cut into a column.
+        // In text output, print the findings below the table, because they are too long for a column.
         var findings = connectors.Select(DiagnoseConnector)
             .OfType<Finding>()
             .OrderByDescending(finding => finding.Danger)
@@ -118,7 +118,7 @@ internal static class ConnectStatus
 
     private static string FormatCondition(Condition condition) => condition.ToString().ToLowerInvariant();
 
-    /// <summary>What the connector and its tasks report, such as how a doubtful file is read.</summary>
+    /// <summary>Collects the notices of the connector and its tasks, such as how an ambiguous file was interpreted.</summary>
     private static List<(int? Task, string Subject, string Text)> CollectNotices(ConnectorStatus status) =>
     [
         .. GetJobNotes(status.State).Select(note => ((int?)null, note.Key, note.Value)),

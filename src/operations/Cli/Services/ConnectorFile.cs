@@ -21,9 +21,9 @@ internal static class ConnectorFile
     };
 
     /// <param name="tell">
-    /// Receives a line for each member without effect, and if the file's encoding is guessed.
+    /// Receives a warning for each JSON property that has no effect, and one if the file's encoding had to be guessed.
     /// </param>
-    /// <returns>The settings, and the name that stands around them in JSON; null if none does.</returns>
+    /// <returns>The settings, and the name from a <c>{"name": ..., "config": ...}</c> wrapper, or null without one.</returns>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static (JsonObject Settings, string? Name) Read(string file, Action<string> tell)
     {

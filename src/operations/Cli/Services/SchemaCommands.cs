@@ -126,8 +126,8 @@ internal static class SchemaCommands
             }
             catch (RejectedException) when (session.Get(permanent))
             {
-                // It may be soft-deleted already, so continue with the permanent deletion. For any other cause, that
-                // request is refused too.
+                // The subject or version may be soft-deleted already, so continue with the permanent deletion. If the
+                // rejection had another cause, the next request fails too and reports it.
             }
 
             if (session.Get(permanent))

@@ -17,5 +17,5 @@ internal sealed record Service(string Name, string Option, string Address, strin
         new("SQL server", "--sql", "http://127.0.0.1:8088", "application/vnd.ksql.v1+json");
 }
 
-/// <summary>The server has responded, and refuses.</summary>
+/// <summary>Thrown when a service is reachable but rejects the request.</summary>
 internal sealed class RejectedException(string message) : CommandException(message, ExitCodes.Failure);

@@ -11,11 +11,11 @@ using Milena.Wire;
 namespace Milena.Cli.Services;
 
 /// <summary>
-/// Connections to services beside the brokers, with the TLS and the login of a Kafka client's settings.
+/// Creates HTTP clients for services such as the schema registry, with TLS and credentials from Kafka client settings.
 /// </summary>
 internal static class ServiceHttp
 {
-    /// <param name="address">A user and a password in it win over those of the settings.</param>
+    /// <param name="address">The service URL. Credentials in the URL take precedence over those in the settings.</param>
     /// <returns>A client without a base address. The caller disposes it.</returns>
     /// <exception cref="CommandException">
     /// A setting is not understood, or a store of certificates cannot be read.
@@ -39,14 +39,14 @@ internal static class ServiceHttp
         return http;
     }
 
-    /// <summary>For a client that logs in by itself.</summary>
+    /// <summary>Creates the message handler alone, for a client that sets its own authorization header.</summary>
     /// <exception cref="CommandException">
     /// A setting is not understood, or a store of certificates cannot be read.
     /// </exception>
     public static HttpMessageHandler HandlerOf(ClientSettings settings, bool hasTls)
     {
         var stores = hasTls ? settings.ServiceTls : null;
-        // A token would replace the user that a client's certificate names.
+        // Skip the saved login: its token would override the user identified by the client certificate.
         if (stores?.Current.Identity is not null && !settings.AsksForLogin)
         {
             return new Handler(stores);
@@ -81,11 +81,11 @@ internal static class ServiceHttp
                 when (e.HttpRequestError == HttpRequestError.SecureConnectionError
                     || IsClientCertificateRejection(e, request.RequestUri!))
             {
-                var why = _certificateError
+                var explanation = _certificateError
                     ?? $"TLS cannot be set up ({e.GetBaseException().Message.TrimEnd('.')}). If the server has no TLS there, "
                         + "its address begins with http://. "
                     + "If it asks for a client's certificate, name the file with it in ssl.keystore.location=FILE, in the settings of --config.";
-                throw new HttpRequestException(e.HttpRequestError, why, e);
+                throw new HttpRequestException(e.HttpRequestError, explanation, e);
             }
             catch (HttpRequestException e)
                 when (e.HttpRequestError == HttpRequestError.ResponseEnded

@@ -6,7 +6,7 @@ using Milena.Operations.Services;
 
 namespace Milena.Cli.Services;
 
-/// <summary>The options of a command that works on the brokers and on all services beside them.</summary>
+/// <summary>The URL options of a command that uses the schema registry, Connect and SQL as well as the brokers.</summary>
 internal sealed class ServiceOptions
 {
     private readonly Dictionary<Service, Option<string?>> _urls = new[]
@@ -38,8 +38,8 @@ internal sealed class ServiceOptions
 }
 
 /// <summary>The connections of one command to the services. Each is made when it is first used.</summary>
-/// <param name="named">The address that the user has given for a service; null if none.</param>
-internal sealed class ServiceConnections(Session session, Func<Service, string?> named) : IDisposable
+/// <param name="findUrl">Returns the URL that the user configured for a service, or null.</param>
+internal sealed class ServiceConnections(Session session, Func<Service, string?> findUrl) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
@@ -56,12 +56,13 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
     public static bool IsUnreachable(Exception error) =>
         error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException };
 
-    public string? FindConfiguredUrl(Service service) => named(service);
+    public string? FindConfiguredUrl(Service service) => findUrl(service);
 
-    public bool IsNamed(Service service) => named(service) is not null;
+    public bool IsNamed(Service service) => findUrl(service) is not null;
 
     /// <summary>
-    /// The default address counts only with the default brokers. With others, it would be a service of another cluster.
+    /// Whether the service has a configured URL or a usable default. The default URL applies only with the default
+    /// brokers, because otherwise it would point to a service of a different cluster.
     /// </summary>
     public bool IsKnown(Service service) =>
         IsNamed(service) || session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092";
@@ -78,7 +79,7 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
                     throw new CommandException($"Name the {service.Name} of this cluster with {service.Option} URL.");
                 }
 
-                http = Open(named(service) ?? service.Address, service.Option, session.Settings);
+                http = Open(findUrl(service) ?? service.Address, service.Option, session.Settings);
                 _clients[service] = http;
             }
 
@@ -86,8 +87,8 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
         }
     }
 
-    /// <summary>A client with this base address. The caller disposes it.</summary>
-    /// <param name="option">The option that the address comes from, for the error.</param>
+    /// <summary>Creates a client with the given base address. The caller disposes it.</summary>
+    /// <param name="option">The name of the option that supplied the URL, for error messages.</param>
     public static HttpClient Open(string url, string option, ClientSettings settings)
     {
         if (!Uri.TryCreate(url.TrimEnd('/') + "/", UriKind.Absolute, out var address)
@@ -97,7 +98,7 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
         }
 
         var http = ServiceHttp.Open(address, settings);
-        // Without the login, because errors print the address.
+        // Strip the credentials, because error messages include the address.
         http.BaseAddress = new UriBuilder(address) { UserName = "", Password = "" }.Uri;
         http.Timeout = Timeout;
         return http;

@@ -4,7 +4,7 @@ using Milena.Operations.Sql;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Finds completions: SQL keywords, and the names that the server has.</summary>
+/// <summary>Finds completions: SQL keywords, and the server's sources (streams and tables), columns and functions.</summary>
 /// <param name="client">Returns the current client.</param>
 internal sealed partial class Completion(Func<SqlClient> client)
 {
@@ -15,7 +15,7 @@ internal sealed partial class Completion(Func<SqlClient> client)
     private string[]? _functions;
     private readonly Dictionary<string, string[]> _columns = [];
 
-    /// <summary>Where the word begins that ends at the cursor.</summary>
+    /// <summary>Returns the start index of the word that ends at the cursor.</summary>
     public static int FindWordStart(string text, int cursor)
     {
         var start = cursor;
@@ -130,10 +130,12 @@ internal sealed partial class Completion(Func<SqlClient> client)
         }
     }
 
+    /// <summary>Matches text ending in a keyword that must be followed by a stream or table name.</summary>
     [GeneratedRegex(
         @"\b(FROM|JOIN|INTO|DESCRIBE|EXTENDED|DROP\s+(STREAM|TABLE)(\s+IF\s+EXISTS)?)\s+$", RegexOptions.IgnoreCase)]
     private static partial Regex NeedsSource();
 
+    /// <summary>Matches an identifier, with or without backticks.</summary>
     [GeneratedRegex(@"`[^`]+`|\w+")]
     private static partial Regex Name();
 }

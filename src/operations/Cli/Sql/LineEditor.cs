@@ -17,7 +17,7 @@ internal sealed class LineEditor(Completion completion) : IAsyncDisposable
             new KeyBindings(triggerCompletionList: new KeyPressPatterns(new KeyPressPattern(ConsoleKey.Tab))),
             prompt: "sql> "));
 
-    /// <returns>One or more statements, or a command of the shell; and what Ctrl+C cancels while they run.</returns>
+    /// <returns>The entered statements or shell command, and a token that Ctrl+C cancels while they run.</returns>
     public async Task<(string Text, CancellationToken Interrupt)> ReadAsync()
     {
         // After Ctrl+C the text is empty.

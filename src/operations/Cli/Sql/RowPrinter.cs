@@ -11,16 +11,16 @@ internal enum OutputFormat
 {
     Table,
 
-    /// <summary>An object a line.</summary>
+    /// <summary>One JSON object per line.</summary>
     Json,
 
     Csv,
 }
 
 /// <summary>Prints the rows of one query as they arrive.</summary>
-/// <param name="goesOn">Whether it is a push query, which waits for new rows.</param>
+/// <param name="isPushQuery">Whether the query keeps running and waits for new rows.</param>
 internal sealed class RowPrinter(
-    Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
+    Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool isPushQuery)
 {
     /// <summary>How many rows are sampled to choose the column widths of a table.</summary>
     private const int MaxSample = 200;
@@ -35,11 +35,11 @@ internal sealed class RowPrinter(
     private TextTable? _table;
     private long _rowCount;
 
-    /// <summary>The text of a value outside JSON.</summary>
+    /// <summary>Formats a value for table or CSV output: strings without quotes, anything else as JSON.</summary>
     public static string FormatValue(JsonElement value) =>
         value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
 
-    /// <summary>A line of CSV (RFC 4180). No value becomes a formula when a spreadsheet opens it.</summary>
+    /// <summary>Formats a CSV line (RFC 4180), escaping values that a spreadsheet would evaluate as formulas.</summary>
     public static string FormatCsvLine(IEnumerable<string> values) =>
         string.Join(',', values.Select(RecordExport.WithoutFormula).Select(QuoteCsvField));
 
@@ -81,7 +81,7 @@ internal sealed class RowPrinter(
     /// </summary>
     public void FlushSample()
     {
-        var needsHeader = goesOn && _table is null && format == OutputFormat.Table;
+        var needsHeader = isPushQuery && _table is null && format == OutputFormat.Table;
         if (_sample.Count > 0 || needsHeader)
         {
             StartTableFromSample(hasAllRows: false);

@@ -1,6 +1,6 @@
 namespace Milena.Cli.Sql;
 
-/// <summary>Where the shell writes: the terminal or a file, and the file into which the session is spooled.</summary>
+/// <summary>Writes the SQL shell's output, and optionally copies it to a spool file (a transcript of the session).</summary>
 /// <param name="width">Returns the terminal's width in columns; null if the output is not a terminal.</param>
 internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
 {
@@ -24,7 +24,7 @@ internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
 
     public void WriteError(string text) => WriteAndSpool(SafeText.Lines(text), terminal.Errors);
 
-    /// <summary>Notes in the spool file what was typed.</summary>
+    /// <summary>Records the user's input in the spool file.</summary>
     public void SpoolInput(string statement) => WriteToSpool($"sql> {statement}");
 
     /// <exception cref="IOException">The file cannot be written.</exception>

@@ -3,7 +3,7 @@ using Milena.Client.Sql;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>The commands of the shell itself, which no server sees.</summary>
+/// <summary>The shell's built-in commands, which are interpreted locally instead of being sent to the server.</summary>
 internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
 {
     private const string Help = """
@@ -33,7 +33,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         Tab completes words, functions, and names of streams, tables and columns.
         """;
 
-    /// <summary>Whether a line is such a command, and so needs no semicolon.</summary>
+    /// <summary>Whether a line is a built-in command, and so needs no semicolon.</summary>
     public static bool IsShellCommand(string text) => Command().IsMatch(text);
 
     /// <returns>False if the statement is not a shell command.</returns>
@@ -157,11 +157,13 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
                 "There are: set cli WRAP ON, set cli WRAP OFF, and set cli COLUMN-WIDTH with a number."),
         };
 
+    /// <summary>Matches a single line with a built-in command, its arguments and an optional semicolon.</summary>
     [GeneratedRegex(
         @"^\s*(help|exit|quit|clear|history|output|run\s+script|spool|server|version|set\s+cli)(\s[^\n]*)?;?\s*$",
         RegexOptions.IgnoreCase)]
     private static partial Regex Command();
 
+    /// <summary>Matches a single-quoted string, whose content is captured, or an unquoted word.</summary>
     [GeneratedRegex(@"'((?:[^']|'')*)'|\S+")]
     private static partial Regex Word();
 }

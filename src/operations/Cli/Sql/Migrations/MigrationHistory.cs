@@ -18,7 +18,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     private readonly SqlStatement _stream = SqlNames.QuoteForStatement(project.Stream);
     private readonly SqlStatement _table = SqlNames.QuoteForStatement(project.Table);
 
-    /// <summary>Whether the table is known to exist. Without it, no migration has run.</summary>
+    /// <summary>Whether the history table is known to exist. If it does not exist, no migration has run.</summary>
     private bool _exists;
 
     public async Task CreateAsync()
@@ -53,7 +53,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
         (await sql.ListTablesAsync())
             .Any(table => table.Name.Equals(project.Table, StringComparison.OrdinalIgnoreCase));
 
-    /// <returns>What the server knows of a version; null if it never ran.</returns>
+    /// <returns>The history row of the version, or null if that migration never ran.</returns>
     public async Task<MigrationRun?> FindAsync(string version)
     {
         if (!_exists)

@@ -6,8 +6,7 @@ using Milena.Settings;
 namespace Milena.Cli.Sql.Migrations;
 
 /// <summary>
-/// A folder with migrations, as ksqlDB's own tool makes it: a file with settings, and a folder with a file for each
-/// version.
+/// A migration project in the layout of ksql-migrations: a settings file, and a folder with one SQL file per version.
 /// </summary>
 internal sealed partial class MigrationProject
 {
@@ -24,7 +23,7 @@ internal sealed partial class MigrationProject
         Folder = folder;
     }
 
-    /// <summary>Where the files of the versions are.</summary>
+    /// <summary>The folder that contains the migration files.</summary>
     public string Folder { get; }
 
     private static readonly KnownKeys Known = new(
@@ -75,7 +74,7 @@ internal sealed partial class MigrationProject
         }
     }
 
-    /// <exception cref="CommandException">There is one already, or it cannot be written.</exception>
+    /// <exception cref="CommandException">The project already exists, or its files cannot be written.</exception>
     public static void Create(string folder, string server) => TranslateFileErrors(() =>
     {
         Directory.CreateDirectory(Path.Combine(folder, FilesFolder));
@@ -153,7 +152,7 @@ internal sealed partial class MigrationProject
         });
     }
 
-    /// <summary>The server's address with the user of the settings.</summary>
+    /// <summary>Returns the server URL, with the configured basic authentication credentials embedded in it.</summary>
     public string ServerWithUser()
     {
         if (FindSetting("ksql.auth.basic.username") is not { } user)
@@ -188,9 +187,11 @@ internal sealed partial class MigrationProject
         }
     }
 
+    /// <summary>Matches a name such as V000001__add_orders.sql, and captures the version and the description.</summary>
     [GeneratedRegex(@"^V([0-9]{6})__(.+)\.sql$")]
     private static partial Regex FileName();
 
+    /// <summary>Matches the characters of a description that become underscores in the file name.</summary>
     [GeneratedRegex("[^A-Za-z0-9_-]+")]
     private static partial Regex NotForNames();
 }
@@ -199,9 +200,9 @@ internal sealed partial class MigrationProject
 internal sealed record Migration(int Version, string Name, string File)
 {
     /// <summary>
-    /// Detects whether a file was changed after it ran. Uses MD5 to stay compatible with ksqlDB's tool.
+    /// Computes the hash used to detect that a file was changed after it ran. Uses MD5, as ksqlDB's tool does.
     /// </summary>
-#pragma warning disable CA5351 // Nothing is kept secret with it.
+#pragma warning disable CA5351 // The hash is not used for security.
     public string Checksum() => Convert.ToHexStringLower(MD5.HashData(System.IO.File.ReadAllBytes(File)));
 #pragma warning restore CA5351
 }

@@ -76,14 +76,14 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
     public async Task ApplyAsync(
         Func<IEnumerable<Migration>, IEnumerable<Migration>> choose, IReadOnlyList<string> variables, bool isDryRun)
     {
-        var isNew = !await _history.ExistsAsync();
-        if (isNew && !isDryRun)
+        var isFirstRun = !await _history.ExistsAsync();
+        if (isFirstRun && !isDryRun)
         {
             await InitializeAsync();
         }
 
         var previous = MigrationHistory.None;
-        if (!isNew)
+        if (!isFirstRun)
         {
             await ValidateAsync();
             previous = await _history.GetLatestVersionAsync();

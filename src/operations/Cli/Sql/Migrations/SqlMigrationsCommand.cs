@@ -4,7 +4,7 @@ using Milena.Client.Sql;
 namespace Milena.Cli.Sql.Migrations;
 
 /// <summary>
-/// Takes a server's streams and tables from version to version, with the projects of ksqlDB's own tool.
+/// Applies versioned migrations to a server's streams and tables. Compatible with ksql-migrations projects.
 /// </summary>
 public sealed class SqlMigrationsCommand : ICommand
 {
