@@ -18,9 +18,9 @@ internal enum OutputFormat
 }
 
 /// <summary>Prints the rows of one query as they arrive.</summary>
-/// <param name="isPushQuery">Whether the query keeps running and waits for new rows.</param>
+/// <param name="goesOn">Whether this is a push query, which keeps running and waits for new rows.</param>
 internal sealed class RowPrinter(
-    Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool isPushQuery)
+    Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
 {
     /// <summary>How many rows are sampled to choose the column widths of a table.</summary>
     private const int MaxSample = 200;
@@ -81,7 +81,7 @@ internal sealed class RowPrinter(
     /// </summary>
     public void FlushSample()
     {
-        var needsHeader = isPushQuery && _table is null && format == OutputFormat.Table;
+        var needsHeader = goesOn && _table is null && format == OutputFormat.Table;
         if (_sample.Count > 0 || needsHeader)
         {
             StartTableFromSample(hasAllRows: false);
