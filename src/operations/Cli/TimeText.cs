@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Milena.Cli;
 
 /// <summary>
-/// Times as users type them: <c>2026-12-24T18:00Z</c>, or how long ago: <c>90s</c>, <c>30m</c>, <c>2h</c>, <c>7d</c>.
+/// Parses an absolute time such as <c>2026-12-24T18:00Z</c>, or an age such as <c>90s</c>, <c>30m</c>, <c>2h</c> or
+/// <c>7d</c>.
 /// </summary>
 internal static class TimeText
 {
@@ -22,6 +23,7 @@ internal static class TimeText
                 'd' => TimeSpan.FromDays(1),
                 _ => null,
             };
+            // Ignore an age that reaches back before the Unix epoch.
             if (unit is { } duration && amount <= (now - DateTimeOffset.UnixEpoch) / duration)
             {
                 time = now - (duration * amount);

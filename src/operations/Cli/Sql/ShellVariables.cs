@@ -13,7 +13,7 @@ internal sealed class ShellVariables
     public void Define(string name, string value) => _values[name] = value;
 
     /// <param name="assignment"><c>NAME=VALUE</c>, from the command line.</param>
-    /// <exception cref="CommandException">It does not have that form.</exception>
+    /// <exception cref="CommandException">The assignment is not of the form <c>NAME=VALUE</c>.</exception>
     public void Define(string assignment)
     {
         var equals = assignment.IndexOf('=', StringComparison.Ordinal);

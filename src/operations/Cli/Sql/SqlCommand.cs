@@ -68,7 +68,8 @@ public sealed class SqlCommand : ICommand
 
     private static void ThrowIfMistypedSubcommand(IReadOnlyList<string> arguments)
     {
-        // No second word follows a server's address. So a host such as 'rest' is never taken for a typo.
+        // A server address is never followed by a second positional argument. Requiring one here ensures that a host
+        // name such as 'rest' is not reported as a typo of 'test'.
         if (arguments is not [var word, var next, ..] || next.StartsWith('-'))
         {
             return;
@@ -132,7 +133,10 @@ public sealed class SqlCommand : ICommand
         }
     }
 
-    /// <summary>A redirected file is read like any other. The statements of a pipe run as they arrive.</summary>
+    /// <summary>
+    /// Opens standard input. A redirected file is decoded as a whole, like a script file. A pipe is read line by line,
+    /// so that statements run as they arrive.
+    /// </summary>
     private static TextReader OpenInput(Screen screen)
     {
         const string Name = "standard input";
@@ -167,7 +171,9 @@ public sealed class SqlCommand : ICommand
             return null;
         }
 
-        var output = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        const int StandardOutputDescriptor = 1;
+        var handle = new SafeFileHandle(StandardOutputDescriptor, ownsHandle: false);
+        var output = new FileStream(handle, FileAccess.Write, bufferSize: 0);
         return output.CanSeek ? null : new StreamWriter(output, new UTF8Encoding(false)) { AutoFlush = true };
     }
 
@@ -207,7 +213,7 @@ public sealed class SqlCommand : ICommand
     private static async Task<int> RunInteractiveAsync(SqlShell shell, Screen screen)
     {
         await RunAndReportErrorsAsync(
-            shell.Server, screen, "", () => shell.RunAsync(new StringReader("version"), null, CancellationToken.None));
+            shell.Server, screen, prefix: "", () => shell.RunAsync(new StringReader("version"), file: null, CancellationToken.None));
         screen.WriteLine("Statements end with a semicolon. For more: help");
         var completion = new Completion(() => shell.Client);
         await using var editor = new LineEditor(completion);
@@ -218,7 +224,7 @@ public sealed class SqlCommand : ICommand
             {
                 shell.History.Add(text);
                 await RunAndReportErrorsAsync(
-                    shell.Server, screen, "", () => shell.RunAsync(new StringReader(text), null, interrupt));
+                    shell.Server, screen, prefix: "", () => shell.RunAsync(new StringReader(text), file: null, interrupt));
                 completion.ClearCache();
             }
         }

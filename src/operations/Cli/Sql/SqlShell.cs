@@ -7,8 +7,9 @@ namespace Milena.Cli.Sql;
 
 /// <summary>A session with a SQL server: runs statements one after the other, and writes their results.</summary>
 /// <remarks>
-/// A statement that fails throws: <see cref="SqlClientException"/> from the server, <see cref="HttpRequestException"/>
-/// if there is none, <see cref="ShellException"/> from the session itself.
+/// A failed statement throws <see cref="SqlClientException"/> if the server rejects it,
+/// <see cref="HttpRequestException"/> if the server is unreachable, or <see cref="ShellException"/> if the shell
+/// rejects it.
 /// </remarks>
 internal sealed partial class SqlShell : IDisposable
 {
@@ -29,7 +30,7 @@ internal sealed partial class SqlShell : IDisposable
     private SqlClient _client;
     private int _scriptDepth;
 
-    /// <param name="settings">The login, where the address has none, and certificates; null for neither.</param>
+    /// <param name="settings">Optional certificates, and credentials to use if the URL contains none.</param>
     /// <exception cref="ArgumentException">The address is invalid.</exception>
     /// <exception cref="CommandException">A setting is not understood.</exception>
     public SqlShell(string server, Screen screen, ClientSettings? settings = null)
@@ -52,7 +53,7 @@ internal sealed partial class SqlShell : IDisposable
 
     public TableSettings Table { get; set; } = new();
 
-    /// <summary>What was typed.</summary>
+    /// <summary>The input that the user has entered in this session.</summary>
     public List<string> History { get; } = [];
 
     /// <summary>Whether the user wants to leave.</summary>
@@ -102,12 +103,12 @@ internal sealed partial class SqlShell : IDisposable
     }
 
     /// <summary>Runs all statements, up to the first that fails.</summary>
-    /// <param name="file">The name of the text in errors; null for what the user has typed.</param>
+    /// <param name="file">The file name to show in errors; null if the statements do not come from a file.</param>
     public async Task RunAsync(TextReader statements, string? file, CancellationToken cancellation)
     {
         await foreach (var (statement, start) in StatementReader.ReadAsync(statements, cancellation))
         {
-            // The server sees one statement at a time, and counts lines from its start.
+            // The server reports positions relative to the statement. Convert them to positions in the whole input.
             var needsLocation = file is not null || start.Line > 1;
             try
             {
@@ -231,7 +232,8 @@ internal sealed partial class SqlShell : IDisposable
         }
     }
 
-    /// <returns>False if the statement is one for the server.</returns>
+    /// <summary>Runs SET, UNSET, DEFINE, UNDEFINE and SHOW VARIABLES, which the shell handles itself.</summary>
+    /// <returns>False if the statement must be sent to the server.</returns>
     private async Task<bool> TryChangeSessionAsync(string statement, CancellationToken cancellation)
     {
         if (Set().Match(statement) is { Success: true } set)

@@ -3,7 +3,7 @@ using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;
 
-/// <summary>Runs SQL without a broker, for the tests of its users.</summary>
+/// <summary><c>milena sql test</c>: lets users test their SQL statements without a broker.</summary>
 public sealed class SqlTestCommand : ICommand
 {
     public string Name => "sql test";

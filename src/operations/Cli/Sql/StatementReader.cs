@@ -55,7 +55,8 @@ internal static class StatementReader
             }
         }
 
-        // A comment without an end counts as a statement, so that the server refuses it. It may hide others.
+        // An unterminated block comment may have swallowed later statements. Return it as a statement, so that the
+        // server reports the error.
         if (scanner.Last != '\0' || scanner.Place == SqlRegion.BlockComment)
         {
             yield return (pending.ToString().Trim(), start);

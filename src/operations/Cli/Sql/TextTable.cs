@@ -24,8 +24,8 @@ internal sealed class TextTable
     /// <param name="areNumbers">Which columns are right-aligned.</param>
     /// <param name="sample">Rows whose values should fit.</param>
     /// <param name="width">The width of the whole table.</param>
-    /// <param name="fills">Whether the table takes all of that width, for rows that are not known yet.</param>
-    /// <param name="settings">What the user has set.</param>
+    /// <param name="fills">Whether to widen the columns to the full width, to leave room for later rows.</param>
+    /// <param name="settings">The user's wrapping and column width settings.</param>
     public TextTable(
         IReadOnlyList<string> headers,
         IReadOnlyList<bool> areNumbers,
@@ -49,7 +49,7 @@ internal sealed class TextTable
         }
     }
 
-    /// <summary>The names of the columns, and a line below.</summary>
+    /// <summary>The header row, followed by a separator line.</summary>
     public string Head =>
         $"{FormatRow(_headers, isHead: true)}\n-{string.Join("-+-", _widths.Select(width => new string('-', width)))}-";
 
@@ -132,14 +132,14 @@ internal sealed class TextTable
     }
 
     /// <summary>Shrinks the widest columns first, so that narrow ones keep their values on one line.</summary>
-    private void FitColumnWidths(int capacity, bool fills)
+    private void FitColumnWidths(int availableWidth, bool fillWidth)
     {
-        while (_widths.Sum() > capacity && _widths.Max() > MinColumnWidth)
+        while (_widths.Sum() > availableWidth && _widths.Max() > MinColumnWidth)
         {
             var widest = _widths.Max();
             var widestCount = _widths.Count(width => width == widest);
             var secondWidest = _widths.Where(width => width < widest).Append(MinColumnWidth).Max();
-            var excessPerColumn = (_widths.Sum() - capacity + widestCount - 1) / widestCount;
+            var excessPerColumn = (_widths.Sum() - availableWidth + widestCount - 1) / widestCount;
             var reduction = Math.Max(Math.Min(widest - secondWidest, excessPerColumn), 1);
             for (var i = 0; i < _widths.Length; i++)
             {
@@ -150,19 +150,19 @@ internal sealed class TextTable
             }
         }
 
-        if (!fills)
+        if (!fillWidth)
         {
             return;
         }
 
-        for (var i = 0; capacity > _widths.Sum(); i = (i + 1) % _widths.Length)
+        for (var i = 0; availableWidth > _widths.Sum(); i = (i + 1) % _widths.Length)
         {
             _widths[i]++;
         }
     }
 }
 
-/// <summary>What <c>SET CLI</c> changes.</summary>
+/// <summary>The table layout settings, which the user changes with <c>SET CLI</c>.</summary>
 /// <param name="Wraps">Whether long values continue on the next line, instead of being cut.</param>
 /// <param name="ColumnWidth">The width of each column; 0 to fit its values, as far as the terminal allows.</param>
 internal sealed record TableSettings(bool Wraps = true, int ColumnWidth = 0);

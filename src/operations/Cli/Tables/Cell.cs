@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Milena.Cli.Tables;
 
-/// <summary>An amount of bytes: <c>1.5 MiB</c> for people, a number in JSON.</summary>
+/// <summary>A size in bytes. It is written as <c>1.5 MiB</c> in text output and as a number in JSON.</summary>
 internal readonly record struct ByteCount(long Value)
 {
     private static readonly string[] Units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
@@ -24,10 +24,10 @@ internal readonly record struct ByteCount(long Value)
     }
 }
 
-/// <summary>Writes one value, for people and for scripts.</summary>
+/// <summary>Formats the value of a table cell as text or as JSON.</summary>
 internal static class Cell
 {
-    /// <summary>What stands for a value that is not there.</summary>
+    /// <summary>The placeholder for a null or empty value.</summary>
     private const string None = "-";
 
     public static bool IsNumber(object? value) => value is int or long or short or double or ByteCount;
@@ -88,7 +88,7 @@ internal static class Cell
         }
     }
 
-    /// <summary>The name of a property: <c>in sync</c> is <c>inSync</c>.</summary>
+    /// <summary>Converts a column name to a JSON property name: <c>in sync</c> becomes <c>inSync</c>.</summary>
     public static string ToPropertyName(string name)
     {
         var property = new StringBuilder(name.Length);

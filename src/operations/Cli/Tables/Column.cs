@@ -1,6 +1,6 @@
 namespace Milena.Cli.Tables;
 
-/// <summary>A column of a table, and a property of the same rows in JSON.</summary>
+/// <summary>A table column. In JSON output, each column becomes a property of the row's object.</summary>
 /// <param name="Name">
 /// In lower case with spaces, such as <c>in sync</c>: the header is then <c>IN SYNC</c>, the property <c>inSync</c>.
 /// </param>

@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Milena.Cli.Tables;
 
-/// <summary>Writes results: tables and sentences for people, or JSON with an object a line for scripts.</summary>
+/// <summary>Writes command results as human-readable text, or as JSON with one object per line.</summary>
 internal sealed class Output(TextWriter writer, bool isJson)
 {
     /// <summary>
@@ -22,12 +22,12 @@ internal sealed class Output(TextWriter writer, bool isJson)
     public bool IsJson => isJson;
 
     /// <summary>
-    /// A name or value that people read as <paramref name="text"/>. Scripts get the one that a release has published.
+    /// Selects a name or value by output format, so that JSON output keeps its released wording, which scripts rely on.
     /// </summary>
     public string TextOrJson(string text, string json) => isJson ? json : text;
 
-    /// <summary>The rows of a list.</summary>
-    /// <param name="whenEmpty">What people read when there are no rows.</param>
+    /// <summary>Writes rows as a table, or as one JSON object per row.</summary>
+    /// <param name="whenEmpty">The message for text output when there are no rows.</param>
     public void WriteRows<T>(IReadOnlyCollection<T> rows, string whenEmpty, params IReadOnlyList<Column<T>> columns)
     {
         var table = new Table<T>(rows, columns);
@@ -81,9 +81,9 @@ internal sealed class Output(TextWriter writer, bool isJson)
         writer.Write(text.GetStringBuilder());
     }
 
-    /// <summary>What a command has done.</summary>
-    /// <param name="sentence">For people.</param>
-    /// <param name="fields">The same for scripts.</param>
+    /// <summary>Writes the outcome of a command.</summary>
+    /// <param name="sentence">The message for text output.</param>
+    /// <param name="fields">The properties for JSON output.</param>
     public void WriteResult(string sentence, params IReadOnlyList<(string Name, object? Value)> fields)
     {
         if (isJson)

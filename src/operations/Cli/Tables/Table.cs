@@ -11,7 +11,7 @@ internal interface ITable
     /// <summary>Writes aligned lines, the headers first.</summary>
     void Write(TextWriter text);
 
-    /// <summary>An array with an object for each row.</summary>
+    /// <summary>Writes a JSON array with one object per row.</summary>
     void Write(Utf8JsonWriter json);
 }
 
@@ -69,7 +69,7 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
         json.WriteEndArray();
     }
 
-    /// <summary>Writes each row as a value of its own.</summary>
+    /// <summary>Writes each row as a separate top-level JSON object.</summary>
     /// <param name="next">Called after each row.</param>
     public void WriteRows(Utf8JsonWriter json, Action next)
     {

@@ -14,7 +14,8 @@ namespace Milena.Cli.Topics;
 internal static class TopicCommands
 {
     /// <summary>
-    /// Short, because the health checks of containers list topics, and must not fail for another broker that hangs.
+    /// The timeout is short because container health checks run <c>topic list</c>, and one broker's check must not fail
+    /// because another broker hangs.
     /// </summary>
     private static readonly TimeSpan ListTimeout = ResponseTimeout.FromSeconds(2);
 
@@ -67,7 +68,7 @@ internal static class TopicCommands
             ];
             if (session.Get(bySize))
             {
-                // Only on request: scripts take the end of a line for the health.
+                // The size column is opt-in, because scripts expect the health in the last column.
                 columns.Add(
                     new("size", topic =>
                         sizes.GetValueOrDefault(topic.Name) is { } bytes ? new ByteCount(bytes) : null));
@@ -148,7 +149,7 @@ internal static class TopicCommands
             .Values;
 
     /// <remarks>Uses no regular expression, because loading the engine takes longer than the command itself.</remarks>
-    /// <param name="pattern">Where <c>*</c> stands for any characters; null for all names.</param>
+    /// <param name="pattern">A pattern in which <c>*</c> matches any characters; null matches all names.</param>
     internal static Func<string, bool> CreateNameMatcher(string? pattern) =>
         name => pattern is null || FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false);
 }

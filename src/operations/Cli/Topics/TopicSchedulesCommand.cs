@@ -10,7 +10,7 @@ internal static class TopicSchedulesCommand
     private const int DefaultRows = 100;
     private const int MaxRows = 100_000;
 
-    /// <summary>Only a mirror can bring a later due time.</summary>
+    /// <summary>The latest time that can be displayed. Only a mirrored record can have a later due time.</summary>
     private static readonly long MaxTimeMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     public static ClusterCommand Create()
