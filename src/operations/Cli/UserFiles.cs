@@ -5,26 +5,26 @@ using Milena.Wire;
 
 namespace Milena.Cli;
 
-/// <summary>Reads the files that a user names in a command. Errors and notices name the file.</summary>
+/// <summary>Reads files given on the command line. Errors and notices include the file name.</summary>
 internal static class UserFiles
 {
-    /// <summary>Where commands keep what belongs to the user. It may not exist yet.</summary>
+    /// <summary>The folder in which commands store per-user data. It may not exist yet.</summary>
     public static string DataFolder => Path.Combine(
         Environment.GetFolderPath(
             Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
         "milena");
 
-    /// <summary>Reads a file in Unicode, or in the code page that is guessed.</summary>
-    /// <param name="tell">Receives a line about the guess.</param>
+    /// <summary>Reads a text file. If the file is not Unicode, its code page is guessed.</summary>
+    /// <param name="tell">Receives a notice if the code page had to be guessed.</param>
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static string ReadText(string file, Comments comments, Action<string> tell) =>
         Read(file, bytes => TextFile.Decode(bytes, comments, PrefixWithFileName(file, tell)));
 
     /// <summary>
-    /// Reads a <c>.properties</c> file that may have passwords. Of a key that stands twice, the last value counts.
+    /// Reads a <c>.properties</c> file that may contain passwords. If a key is repeated, its last value wins.
     /// </summary>
     /// <inheritdoc cref="ReadText"/>
-    /// <param name="known">Other keys get a warning; null if the caller checks them.</param>
+    /// <param name="known">The valid keys; any other key causes a warning. Null if the caller checks the keys.</param>
     public static Dictionary<string, string> ReadSettings(string file, Action<string> tell, KnownKeys? known = null)
     {
         var warn = PrefixWithFileName(file, tell);

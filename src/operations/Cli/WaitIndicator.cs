@@ -1,6 +1,6 @@
 namespace Milena.Cli;
 
-/// <summary>Shows on the screen which server a command waits for, after a short silence.</summary>
+/// <summary>Prints a notice that names the server when a response takes longer than a short delay.</summary>
 internal sealed class WaitIndicator(Terminal terminal)
 {
     private static readonly TimeSpan NoticeDelay = TimeSpan.FromSeconds(2);

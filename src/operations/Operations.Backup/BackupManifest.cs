@@ -15,8 +15,8 @@ namespace Milena.Operations.Backup;
 /// <param name="Time">When the newest run began.</param>
 /// <param name="Rules">The access rules (ACLs).</param>
 /// <param name="Users">The names of the SCRAM users. The cluster does not reveal their passwords.</param>
-/// <param name="Missing">What could not be read, as sentences.</param>
-/// <param name="Settings">The settings of all brokers and of groups. Older backups have none.</param>
+/// <param name="Missing">Messages that describe what the backup could not read.</param>
+/// <param name="Settings">The cluster-wide broker settings and the group settings; null in older backups.</param>
 public sealed record BackupManifest(
     string? Cluster,
     DateTimeOffset Time,
@@ -32,8 +32,8 @@ public sealed record BackupManifest(
     private const int FirstFormat = 1;
 
     /// <summary>
-    /// Written only if a file needs it. Releases up to 0.4.0 reject it, where they would otherwise lose track of those
-    /// files.
+    /// The format of a backup with at least one file in a hashed folder. Releases up to 0.4.0 would lose track of such
+    /// files, so this format number makes them reject the backup.
     /// </summary>
     private const int FormatWithHashedFolders = 2;
 
@@ -45,12 +45,12 @@ public sealed record BackupManifest(
         RespectRequiredConstructorParameters = true,
     };
 
-    /// <summary>The files that it names.</summary>
+    /// <summary>The relative paths of all record files in the backup.</summary>
     internal IEnumerable<string> Files => Topics.SelectMany(topic => topic.Files);
 
     /// <summary>Reads and checks the manifest of a backup. The files that it lists are not checked.</summary>
     /// <returns>Null if the store has no manifest.</returns>
-    /// <exception cref="BackupException">It is damaged, or newer than this program.</exception>
+    /// <exception cref="BackupException">The manifest is damaged, or has an unsupported newer format.</exception>
     public static async Task<BackupManifest?> FindAsync(IBackupStore store, CancellationToken cancellation = default)
     {
         var path = store.PathOf(FileName);
@@ -72,7 +72,7 @@ public sealed record BackupManifest(
             var text = file.RootElement.GetProperty("backup").GetRawText();
             var hasValidChecksum = file.RootElement.GetProperty("sha256").GetString() == ComputeSha256(text);
             var manifest = hasValidChecksum ? JsonSerializer.Deserialize<BackupManifest>(text, Json) : null;
-            // Names become paths, and must not lead out of the folder.
+            // Topic names are used in paths. Validate them to prevent path traversal.
             if (manifest is null || !manifest.Topics.All(topic => TopicNames.IsValid(topic.Name)))
             {
                 throw new BackupException($"{path} is damaged: its checksum is wrong.");
@@ -120,7 +120,7 @@ public sealed record BackupTopic(
 }
 
 /// <param name="End">The offset that the next run begins at. All committed records before it are in the files.</param>
-/// <param name="Files">In the order of their offsets; mostly one for each run that found records.</param>
+/// <param name="Files">The record files in offset order; usually one for each run that found new records.</param>
 /// <param name="Groups">The committed offsets by consumer group. None is greater than <paramref name="End"/>.</param>
 /// <param name="ShareGroups">
 /// The start offsets by share group: all earlier records are processed. Older backups have none.
@@ -132,25 +132,25 @@ public sealed record BackupPartition(
     IReadOnlyDictionary<string, long>? ShareGroups = null)
 {
     /// <summary>
-    /// The log start offset at the last run. The files may have earlier records. Older backups have none.
+    /// The log start offset at the last run; null in older backups. The files may contain records before this offset.
     /// </summary>
     public long? Start { get; init; }
 
     /// <summary>The offsets of both consumer groups and share groups.</summary>
     internal IEnumerable<GroupPlace> Places =>
-        Groups.Select(group => new GroupPlace(group.Key, false, group.Value.Offset, group.Value.Note))
+        Groups.Select(group => new GroupPlace(group.Key, IsShare: false, group.Value.Offset, group.Value.Note))
             .Concat(
                 (ShareGroups ?? new Dictionary<string, long>())
-                    .Select(group => new GroupPlace(group.Key, true, group.Value, "")));
+                    .Select(group => new GroupPlace(group.Key, IsShare: true, group.Value, Note: "")));
 
     [JsonIgnore]
     public long Records => Files.Sum(file => file.Records);
 }
 
-/// <param name="First">The offset that the file is named after: none of its records has a lower one.</param>
+/// <param name="First">The base offset, which appears in the file name. No record in the file is below it.</param>
 /// <param name="Copy">
-/// Distinguishes files with the same first offset. In a folder, how often the topic was copied again from its start; in
-/// a bucket, the number of the run.
+/// Distinguishes files with the same base offset. In a folder store, it counts how often the topic was copied again
+/// from its start. In a bucket store, it is the id of the backup run.
 /// </param>
 public sealed record BackupFile(long First, long Records, long Bytes, string Sha256, int Copy = 0)
 {
@@ -165,10 +165,10 @@ public sealed record BackupFile(long First, long Records, long Bytes, string Sha
 /// <param name="Note">The metadata that the group committed with the offset.</param>
 public sealed record BackupOffset(long Offset, string Note);
 
-/// <summary>How far a group had read in a partition.</summary>
+/// <summary>The saved offset of a consumer group or share group in one partition.</summary>
 internal sealed record GroupPlace(string Id, bool IsShare, long Offset, string Note);
 
-/// <param name="Name">Empty for all brokers.</param>
+/// <param name="Name">The group id, or empty for the cluster-wide broker settings.</param>
 public sealed record BackupSettings(ConfigResourceType Type, string Name, IReadOnlyDictionary<string, string> Settings);
 
 public sealed record BackupQuota(QuotaEntity Entity, IReadOnlyDictionary<string, double> Limits);

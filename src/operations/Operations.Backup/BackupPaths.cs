@@ -3,14 +3,15 @@ using Milena.Platform;
 namespace Milena.Operations.Backup;
 
 /// <summary>
-/// Names the files of a backup alike on all systems, so that a backup can be copied from any to any other.
+/// Builds backup file names that are valid on every operating system, so that backups are portable.
 /// </summary>
 internal static class BackupPaths
 {
     private const int MaxFolderLength = 255;
 
     /// <summary>
-    /// Whether the folder <c>TOPIC-PARTITION</c> is invalid on some system, or is also that of another topic there.
+    /// Whether the folder name <c>TOPIC-PARTITION</c> is invalid on some file system, or collides with another topic's
+    /// folder on a case-insensitive one.
     /// </summary>
     /// <param name="spellings">How many topics of the backup have this name if case is ignored.</param>
     public static bool NeedsHashedFolder(string topic, int partition, int spellings)

@@ -3,7 +3,8 @@ using Milena.ObjectStorage;
 namespace Milena.Operations.Backup;
 
 /// <summary>
-/// Reads an object sequentially with one request per piece, so that a broken connection repeats only one piece.
+/// Reads an object sequentially with one request per chunk, so that only one chunk is fetched again after a
+/// connection failure.
 /// </summary>
 /// <param name="length">The expected length in bytes.</param>
 internal sealed class BucketReader(Bucket bucket, string name, long length) : Stream
@@ -11,11 +12,14 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
     private const int PieceBytes = 4 << 20;
 
     /// <summary>
-    /// Attempts for a piece whose response breaks off. The bucket client retries only until a response begins.
+    /// How often to try a chunk whose response is interrupted. The bucket client does not retry once a response has
+    /// begun.
     /// </summary>
     private const int MaxAttempts = 5;
 
-    /// <summary>One byte larger than a small object, so that the first response already shows the end.</summary>
+    /// <summary>
+    /// The read buffer. For a small object it has one spare byte, so that the first read is short and reveals the end.
+    /// </summary>
     private readonly byte[] _piece = new byte[Math.Min(length + 1, PieceBytes)];
     private long _position;
     private int _piecePosition;
@@ -32,8 +36,8 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
 
     public override long Position
     {
-        get => throw new NotSupportedException(); set =>
-        throw new NotSupportedException();
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
     }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

@@ -56,8 +56,8 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
     public void Dispose() => bucket.Dispose();
 
     /// <summary>
-    /// Matches only the names that backup runs write to buckets, so that nothing else is deleted. Subfolders may hold
-    /// other backups.
+    /// Matches the record files of backup runs, <c>TOPIC-PARTITION/OFFSET.RUN.log</c>, so that cleanup deletes nothing
+    /// else. Deeper paths are excluded because subfolders may hold other backups.
     /// </summary>
     [GeneratedRegex(@"^[^/]+-\d+/\d{20}\.\d+\.log$")]
     private static partial Regex OfRun();

@@ -34,7 +34,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <summary>The type of share groups, whose offsets are read with a different request.</summary>
     private const string ShareGroup = "share";
 
-    /// <summary>How long open transactions are waited for. Most producers have theirs aborted after a minute.</summary>
+    /// <summary>How long to wait for open transactions. Most producers use a one-minute transaction timeout.</summary>
     private static readonly TimeSpan TransactionTimeout = TimeSpan.FromSeconds(90);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -62,16 +62,16 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 $"{store.Name} holds a backup of the cluster {previous.Cluster}, and this is {cluster.Id}: choose another place.");
         }
 
-        var missing = new List<string>();
+        var warnings = new List<string>();
         _skippedOffsets = 0;
         var savedTopics = (previous?.Topics ?? []).ToDictionary(topic => topic.Name);
         var rejected = new Dictionary<string, string>();
         var ranges =
-            await PlanRangesAsync(isWanted, savedTopics, missing, rejected, cancellation).ConfigureAwait(false);
-        var (records, replacedFiles) = await CopyTopicsAsync(ranges, savedTopics, time, missing, progress, cancellation)
+            await PlanRangesAsync(isWanted, savedTopics, warnings, rejected, cancellation).ConfigureAwait(false);
+        var (records, replacedFiles) = await CopyTopicsAsync(ranges, savedTopics, time, warnings, progress, cancellation)
             .ConfigureAwait(false);
 
-        var manifest = await BuildManifestAsync(cluster.Id, time, savedTopics, previous, missing, cancellation)
+        var manifest = await BuildManifestAsync(cluster.Id, time, savedTopics, previous, warnings, cancellation)
             .ConfigureAwait(false);
         var leftovers = await store.FindLeftoversAsync(manifest.Files.ToHashSet(), cancellation).ConfigureAwait(false);
         var unusedFiles = replacedFiles.Union(leftovers).ToList();
@@ -87,7 +87,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
 
         var topicCount = ranges.Select(range => range.Topic.Name).Distinct().Count();
-        return new BackupResult(manifest, topicCount, records, [.. missing, .. notes])
+        return new BackupResult(manifest, topicCount, records, [.. warnings, .. notes])
         {
             SkippedOffsets = _skippedOffsets,
         };
@@ -101,7 +101,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         List<CopyRange> ranges,
         Dictionary<string, BackupTopic> savedTopics,
         DateTimeOffset time,
-        List<string> missing,
+        List<string> warnings,
         Action<long, long>? progress,
         CancellationToken cancellation)
     {
@@ -115,7 +115,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             foreach (var chunk in topic.OrderBy(range => range.Partition).Chunk(PartitionsAtOnce))
             {
                 var copied =
-                    await CopyUnlessDeletedAsync(chunk, missing, ReportProgress, cancellation).ConfigureAwait(false);
+                    await CopyUnlessDeletedAsync(chunk, warnings, ReportProgress, cancellation).ConfigureAwait(false);
                 if (copied is null)
                 {
                     break;
@@ -135,7 +135,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                 var outcome = savedTopic is null
                     ? "it is not in the backup"
                     : "the backup has what earlier runs have copied";
-                missing.Add($"The topic '{topic.Key}' was deleted while it was copied: {outcome}.");
+                warnings.Add($"The topic '{topic.Key}' was deleted while it was copied: {outcome}.");
                 continue;
             }
 
@@ -168,32 +168,32 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         DateTimeOffset time,
         Dictionary<string, BackupTopic> savedTopics,
         BackupManifest? previous,
-        List<string> missing,
+        List<string> warnings,
         CancellationToken cancellation)
     {
         var rules = await ReadWithFallbackAsync(
-            "ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], previous?.Rules, missing)
+            "ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], previous?.Rules, warnings)
             .ConfigureAwait(false);
         var quotas = await ReadWithFallbackAsync(
             "quotas",
             _admin.DescribeQuotasAsync(cancellation: cancellation),
             new Dictionary<QuotaEntity, IReadOnlyDictionary<string, double>>(),
             previous?.Quotas.ToDictionary(quota => quota.Entity, quota => quota.Limits),
-            missing).ConfigureAwait(false);
+            warnings).ConfigureAwait(false);
         var users = await ReadWithFallbackAsync(
             "users",
             _admin.DescribeScramUsersAsync(cancellation),
             new Dictionary<string, IReadOnlyList<ScramCredential>>(),
             previous?.Users.ToDictionary(user => user, _ => (IReadOnlyList<ScramCredential>)[]),
-            missing).ConfigureAwait(false);
+            warnings).ConfigureAwait(false);
         if (users.Count > 0)
         {
-            missing.Add(
+            warnings.Add(
                 "Passwords of users are not in the backup, since brokers do not tell them. Set them again after restoring: "
                     + $"{string.Join(", ", users.Keys.Order(StringComparer.Ordinal))}.");
         }
 
-        var settings = await ClusterSettings.ReadAsync(_admin, previous?.Settings ?? [], missing, cancellation)
+        var settings = await ClusterSettings.ReadAsync(_admin, previous?.Settings ?? [], warnings, cancellation)
             .ConfigureAwait(false);
         return new BackupManifest(
             clusterId,
@@ -202,7 +202,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             rules,
             [.. quotas.Select(quota => new BackupQuota(quota.Key, quota.Value))],
             [.. users.Keys.Order(StringComparer.Ordinal)],
-            missing,
+            warnings,
             settings);
     }
 
@@ -225,12 +225,12 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
     }
 
-    /// <summary>What is to be copied of each partition, and how far its groups have read.</summary>
+    /// <summary>Determines the offset range to copy and the group offsets to save for each partition.</summary>
     /// <param name="rejected">Receives the topics whose backup cannot be continued, each with the reason.</param>
     private async Task<List<CopyRange>> PlanRangesAsync(
         Func<string, bool> isWanted,
         Dictionary<string, BackupTopic> savedTopics,
-        List<string> missing,
+        List<string> warnings,
         Dictionary<string, string> rejected,
         CancellationToken cancellation)
     {
@@ -250,7 +250,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation)
             .ConfigureAwait(false);
         settings.ThrowIfFailed();
-        var (groups, shareGroups, hiddenGroups) = await ReadGroupOffsetsAsync(savedTopics.Values, missing, cancellation)
+        var (groups, shareGroups, hiddenGroups) = await ReadGroupOffsetsAsync(savedTopics.Values, warnings, cancellation)
             .ConfigureAwait(false);
         var partitions = described.Values.Values
             .SelectMany(
@@ -264,8 +264,8 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var partitionsByCompaction = partitions.ToLookup(
             partition => IsCompacted(settings.Values[ConfigResource.Topic(partition.Topic)]));
         var ends =
-            await WaitForStableEndOffsetsAsync(partitionsByCompaction, missing, cancellation).ConfigureAwait(false);
-        var spellings = names.Union(savedTopics.Keys).ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
+            await WaitForStableEndOffsetsAsync(partitionsByCompaction, warnings, cancellation).ConfigureAwait(false);
+        var namesIgnoringCase = names.Union(savedTopics.Keys).ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
         var ranges = new List<CopyRange>();
         var partitionsWithGaps = new List<TopicPartition>();
         foreach (var partition in partitions)
@@ -314,11 +314,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             {
                 Start = Math.Min(start, end),
                 HasHashedFolder = BackupPaths.NeedsHashedFolder(
-                    topic.Name, partition.Partition, spellings[topic.Name].Count()),
+                    topic.Name, partition.Partition, namesIgnoringCase[topic.Name].Count()),
             });
         }
 
-        missing.AddRange(partitionsWithGaps.GroupBy(partition => partition.Topic).Select(topic =>
+        warnings.AddRange(partitionsWithGaps.GroupBy(partition => partition.Topic).Select(topic =>
             $"Records of the topic '{topic.Key}' were deleted before any run had copied them, in {topic.Count()} of its partitions. "
                 + "To keep such records, back up more often than the topic's retention."));
         ranges.RemoveAll(range => rejected.ContainsKey(range.Topic.Name));
@@ -397,20 +397,20 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// Finds the offsets to copy up to: the end offsets, after waiting for the transactions that are open before them.
     /// </summary>
     /// <remarks>
-    /// Records that a group wrote before it committed may follow the first record of another producer's open
-    /// transaction.
+    /// Stopping at the last stable offset is not enough. Records that a group produced before it committed its offsets
+    /// may lie after the start of another producer's open transaction, and would be missing from the backup.
     /// </remarks>
-    /// <param name="partitions">The key is true for the partitions of compacted topics.</param>
-    /// <param name="missing">Gets a sentence for each partition in which a transaction stays open.</param>
+    /// <param name="partitionsByIsCompacted">The key is true for the partitions of compacted topics.</param>
+    /// <param name="warnings">Gets a sentence for each partition in which a transaction stays open.</param>
     private async Task<Dictionary<TopicPartition, long>> WaitForStableEndOffsetsAsync(
-        ILookup<bool, TopicPartition> partitions, List<string> missing, CancellationToken cancellation)
+        ILookup<bool, TopicPartition> partitionsByIsCompacted, List<string> warnings, CancellationToken cancellation)
     {
-        // Read the end offsets of compacted topics first. Connectors store their positions there, and the backup must
-        // have all records that they wrote before a stored position, as for groups.
+        // Read the end offsets of compacted topics first, because connectors store their positions there. The backup
+        // then contains every record that a connector produced before its saved position.
         var ends =
-            await ListEndOffsetsAsync(partitions[true], readCommitted: false, cancellation).ConfigureAwait(false);
+            await ListEndOffsetsAsync(partitionsByIsCompacted[true], readCommitted: false, cancellation).ConfigureAwait(false);
         foreach (var (partition, end) in await ListEndOffsetsAsync(
-            partitions[false], readCommitted: false, cancellation).ConfigureAwait(false))
+            partitionsByIsCompacted[false], readCommitted: false, cancellation).ConfigureAwait(false))
         {
             ends[partition] = end;
         }
@@ -436,7 +436,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             foreach (var partition in unstablePartitions)
             {
                 ends[partition] = stableOffsets[partition];
-                missing.Add(
+                warnings.Add(
                     $"{partition} is in the backup up to offset {stableOffsets[partition]}, where a transaction has begun that does not end. "
                         + "What groups have written behind that is missing, and they will not write it again.");
             }
@@ -482,10 +482,10 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// <param name="savedTopics">What earlier runs have copied.</param>
     /// <returns>
     /// The offsets of consumer groups and of share groups, and the groups of earlier runs whose offsets this user
-    /// cannot read now. The backup keeps the old offsets of those.
+    /// cannot read now. The backup keeps the previously saved offsets of these hidden groups.
     /// </returns>
     private async Task<(GroupOffsets Consumers, GroupOffsets Shares, IReadOnlySet<string> Hidden)> ReadGroupOffsetsAsync(
-        IEnumerable<BackupTopic> savedTopics, List<string> missing, CancellationToken cancellation)
+        IEnumerable<BackupTopic> savedTopics, List<string> warnings, CancellationToken cancellation)
     {
         var groupsByIsShare = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
             .ToLookup(group => group.Type == ShareGroup, group => group.Id);
@@ -502,7 +502,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             .ToHashSet();
         if (hidden.Count > 0)
         {
-            missing.Add(
+            warnings.Add(
                 "The offsets of these groups in the backup are those of an earlier run, since the cluster does not tell them now: "
                     + $"{string.Join(", ", hidden.Order(StringComparer.Ordinal))}.");
         }
@@ -512,7 +512,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         ThrowIfFailed(offsets, ErrorCode.GroupIdNotFound);
         var shares = await _admin.ListShareOffsetsAsync(groupsByIsShare[true], cancellation).ConfigureAwait(false);
         // The first Kafka versions with share groups cannot list their offsets.
-        missing.AddRange(
+        warnings.AddRange(
             shares.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound)
                 .Select(
                     error =>
@@ -529,23 +529,23 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
     }
 
-    /// <returns>Null where the topic was deleted meanwhile.</returns>
+    /// <returns>Null if the topic was deleted during the copy.</returns>
     /// <inheritdoc cref="CopyRangesAsync"/>
     private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>?> CopyUnlessDeletedAsync(
-        CopyRange[] ranges, List<string> missing, Action<long> reportProgress, CancellationToken cancellation)
+        CopyRange[] ranges, List<string> warnings, Action<long> reportProgress, CancellationToken cancellation)
     {
-        using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var watching = CancelWhenDeletedAsync(ranges[0].Topic, reading);
+        using var readCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var deletionWatcher = CancelWhenDeletedAsync(ranges[0].Topic, readCancellation);
         try
         {
-            var copied = await CopyRangesAsync(ranges, missing, reportProgress, reading.Token, cancellation)
+            var copied = await CopyRangesAsync(ranges, warnings, reportProgress, readCancellation.Token, cancellation)
                 .ConfigureAwait(false);
             // The topic may have been deleted and created again between two checks of the watcher. The copy then has
             // the new topic's records.
             return await IsReplacedAsync(ranges[0].Topic, cancellation).ConfigureAwait(false) ? null : copied;
         }
         catch (OperationCanceledException)
-            when (reading.IsCancellationRequested && !cancellation.IsCancellationRequested)
+            when (readCancellation.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
             return null;
         }
@@ -561,12 +561,12 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
         finally
         {
-            await reading.CancelAsync().ConfigureAwait(false);
-            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await readCancellation.CancelAsync().ConfigureAwait(false);
+            await deletionWatcher.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>Whether the topic was deleted, and another one has its name.</summary>
+    /// <summary>Whether the topic was deleted and recreated under the same name.</summary>
     private async Task<bool> IsReplacedAsync(TopicDescription topic, CancellationToken cancellation)
     {
         var described =
@@ -578,16 +578,16 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// Cancels reading when the topic is deleted. Otherwise the consumer would wait forever, or continue in a new topic
     /// of the same name.
     /// </summary>
-    private async Task CancelWhenDeletedAsync(TopicDescription topic, CancellationTokenSource reading)
+    private async Task CancelWhenDeletedAsync(TopicDescription topic, CancellationTokenSource readCancellation)
     {
         // A broker that has just started may not know all topics for a moment.
         const int MaxMisses = 2;
         var misses = 0;
         while (misses < MaxMisses)
         {
-            await Task.Delay(DeletionCheckInterval, reading.Token).ConfigureAwait(false);
+            await Task.Delay(DeletionCheckInterval, readCancellation.Token).ConfigureAwait(false);
             var found =
-                await _admin.DescribeTopicsAsync([topic.Name], cancellation: reading.Token).ConfigureAwait(false);
+                await _admin.DescribeTopicsAsync([topic.Name], cancellation: readCancellation.Token).ConfigureAwait(false);
             var current = found.Values.GetValueOrDefault(topic.Name);
             if (current is not null && current.Id != topic.Id)
             {
@@ -598,18 +598,18 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             misses = isUnknown ? misses + 1 : 0;
         }
 
-        await reading.CancelAsync().ConfigureAwait(false);
+        await readCancellation.CancelAsync().ConfigureAwait(false);
     }
 
     /// <summary>Copies offset ranges of one topic.</summary>
-    /// <param name="missing">Gets a sentence for each range that is deleted before it is read.</param>
+    /// <param name="warnings">Gets a sentence for each range that is deleted before it is read.</param>
     /// <param name="reportProgress">Receives the number of offsets done.</param>
-    /// <param name="reading">Cancels only the reading: files that were read to the end are still completed.</param>
+    /// <param name="readCancellation">Cancels only the reading: files that were read to the end are still completed.</param>
     private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>> CopyRangesAsync(
         CopyRange[] ranges,
-        List<string> missing,
+        List<string> warnings,
         Action<long> reportProgress,
-        CancellationToken reading,
+        CancellationToken readCancellation,
         CancellationToken cancellation)
     {
         var topic = ranges[0].Topic.Name;
@@ -624,16 +624,16 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     range.From);
             }
 
-            await using var windows =
+            await using var reader =
                 new WindowReader(client, topic, ranges.Length, readCommitted: true, reportsDeleted: true);
             var nextOffsets = ranges.ToDictionary(range => range.Partition, range => range.From);
             var bounds = ranges.ToDictionary(range => range.Partition, range => (range.From, range.End));
-            await foreach (var raw in windows.StreamAsync(bounds, _ => { }, reading).ConfigureAwait(false))
+            await foreach (var raw in reader.StreamAsync(bounds, _ => { }, readCancellation).ConfigureAwait(false))
             {
                 var (record, damage) = raw;
                 if (raw.IsDeleted)
                 {
-                    missing.Add(damage!);
+                    warnings.Add(damage!);
                     _skippedOffsets += raw.DeletedOffsets;
                     var deletedFrom = ranges.First(range => range.Partition == record.Partition);
                     deletedFrom.Start = Math.Min(record.Offset + raw.DeletedOffsets, deletedFrom.End);
@@ -686,7 +686,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// The result of the last run, kept if this user is refused; null if there was no earlier run.
     /// </param>
     private static async Task<T> ReadWithFallbackAsync<T>(
-        string what, Task<T> query, T empty, T? previous, List<string> missing)
+        string subject, Task<T> query, T empty, T? previous, List<string> warnings)
         where T : class
     {
         try
@@ -701,17 +701,18 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         {
             if (previous is null)
             {
-                missing.Add($"The {what} are not in the backup: this user may not read them.");
+                warnings.Add($"The {subject} are not in the backup: this user may not read them.");
                 return empty;
             }
 
-            missing.Add($"The {what} in the backup are those of an earlier run: this user may not read them.");
+            warnings.Add($"The {subject} in the backup are those of an earlier run: this user may not read them.");
             return previous;
         }
     }
 
     /// <summary>The offset range of a partition that this run copies.</summary>
-    /// <param name="Files">What earlier runs have copied.</param>
+    /// <param name="Files">The files written by earlier runs.</param>
+    /// <param name="Copy">The value of <see cref="BackupFile.Copy"/> for the files of this run.</param>
     /// <param name="IsFromStart">
     /// Whether the topic is copied from its beginning, in place of what earlier runs have copied.
     /// </param>
@@ -737,9 +738,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
 /// <param name="Topics">How many topics the run has read.</param>
 /// <param name="Records">How many records were new.</param>
-/// <param name="Notes">Sentences on what the backup lacks, and other remarks.</param>
+/// <param name="Notes">Messages about data missing from the backup, and other remarks.</param>
 public sealed record BackupResult(BackupManifest Manifest, int Topics, long Records, IReadOnlyList<string> Notes)
 {
-    /// <summary>How many offsets this run was to copy, and the cluster has deleted first.</summary>
+    /// <summary>The number of offsets that the cluster deleted before this run could copy them.</summary>
     public long SkippedOffsets { get; init; }
 }
