@@ -9,7 +9,7 @@ namespace Milena.Operations.Backup;
 
 /// <summary>How a backup is to be restored.</summary>
 /// <param name="IsWanted">Chooses topics by their names.</param>
-/// <param name="Settings">For topics that are created, in place of those in the backup.</param>
+/// <param name="Settings">Settings for newly created topics. They override the settings in the backup.</param>
 /// <param name="Append">Whether topics may already have records. The records of the backup are appended.</param>
 /// <param name="TopicsOnly">Whether access rules, quotas and the settings of brokers and groups are left out.</param>
 /// <param name="CheckOnly">Whether to only check the files and the cluster, and change nothing.</param>
@@ -27,7 +27,7 @@ public sealed record RestoreOptions(
     public bool IncludeDeleted { get; init; }
 }
 
-/// <param name="Notes">Sentences on what could not be restored as it was.</param>
+/// <param name="Notes">Messages about anything that could not be restored exactly.</param>
 public sealed record RestoreResult(int Topics, long Records, int Groups, IReadOnlyList<string> Notes);
 
 /// <summary>Writes what <see cref="ClusterBackup"/> has copied into a cluster.</summary>
@@ -39,8 +39,8 @@ public sealed record RestoreResult(int Topics, long Records, int Groups, IReadOn
 public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 {
     /// <summary>
-    /// Topic settings that could refuse, deliver or change restored records. They are applied after the records are
-    /// written.
+    /// Topic settings that could make the broker reject or alter restored records, or deliver scheduled ones. These
+    /// settings are applied only after the records are written.
     /// </summary>
     private static readonly string[] DeferredSettings =
         [
@@ -72,7 +72,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
     private const int ChecksumBufferBytes = 128 << 10;
 
-    /// <summary>A record may be as large as the largest request that brokers take.</summary>
+    /// <summary>The size limits are high because a record may be as large as the brokers' maximum request.</summary>
     private static readonly ProducerOptions RestoreProducerOptions =
         new()
         {
@@ -196,7 +196,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
     /// <summary>Creates the missing topics with temporary settings.</summary>
     /// <returns>
-    /// The timestamp limits among these settings. Kafka before 3.6 does not know them, and gets none.
+    /// The timestamp limit settings that were applied; empty for Kafka before 3.6, which does not support them.
     /// </returns>
     private async Task<KeyValuePair<string, string>[]> CreateTopicsAsync(
         RestorePlan plan, CancellationToken cancellation)
@@ -224,18 +224,18 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var partitions = plan.Topics.SelectMany(topic => topic.Partitions.Select((_, partition) => (topic, partition)));
         await Parallel.ForEachAsync(partitions, CreateParallelOptions(cancellation), async (partition, stop) =>
         {
-            var (topic, number) = partition;
-            var end = plan.ExistingEndOffsets.GetValueOrDefault(topic.Name)?[number].Offset ?? 0;
-            var batches = ReadBatchesAsync(topic, number, reportProgress, stop);
+            var (topic, partitionIndex) = partition;
+            var end = plan.ExistingEndOffsets.GetValueOrDefault(topic.Name)?[partitionIndex].Offset ?? 0;
+            var batches = ReadBatchesAsync(topic, partitionIndex, reportProgress, stop);
             if (plan.KeyTopics.KeepsOffsets(topic.Name))
             {
                 var skipped =
-                    await plan.KeyTopics.WriteAsync(topic, number, end, batches, groups, stop).ConfigureAwait(false);
+                    await plan.KeyTopics.WriteAsync(topic, partitionIndex, end, batches, groups, stop).ConfigureAwait(false);
                 Interlocked.Add(ref skippedRecords, skipped);
             }
             else
             {
-                await ProducePartitionAsync(producer, topic, number, end, batches, groups, stop).ConfigureAwait(false);
+                await ProducePartitionAsync(producer, topic, partitionIndex, end, batches, groups, stop).ConfigureAwait(false);
             }
         }).ConfigureAwait(false);
         return skippedRecords;
@@ -296,9 +296,9 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     private static string GetFileName(BackupTopic topic, int partition, BackupFile file) =>
         BackupPaths.PathOf(topic.Name, partition, file);
 
-    /// <summary>The topics that the cluster has already, with the ends of their partitions.</summary>
-    /// <param name="keyTopics">Plans each topic, existing or not.</param>
-    /// <exception cref="BackupException">One of them cannot take the records of the backup.</exception>
+    /// <summary>Validates the topics that already exist in the cluster, and returns their end offsets.</summary>
+    /// <param name="keyTopics">Decides for every topic, existing or not, whether its offsets are preserved.</param>
+    /// <exception cref="BackupException">An existing topic cannot accept the records of the backup.</exception>
     private async Task<Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>> CheckExistingTopicsAsync(
         List<BackupTopic> topics, bool append, KeyTopicRestore keyTopics, CancellationToken cancellation)
     {
@@ -345,7 +345,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>
-    /// The topics that an interrupted restore has created. They are known by the size limit that
+    /// Finds the topics left by an interrupted restore. They still have the temporary message size limit that
     /// <see cref="WithTemporarySettings"/> sets.
     /// </summary>
     private async Task<List<BackupTopic>> FindUnfinishedTopicsAsync(
@@ -403,15 +403,17 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         };
 
     /// <summary>
-    /// A conditional-only topic rejects producers, but not the requests that restore records with their offsets.
+    /// Whether a setting is applied only after the records are written. The conditional-only setting blocks ordinary
+    /// producers but not offset-preserving restore requests, so it is deferred only if offsets are not preserved.
     /// </summary>
     private static bool IsDeferredSetting(string setting, bool keepsOffsets) =>
         DeferredSettings.Contains(setting) || (setting == KeyIndexes.ConditionalOnlySetting && !keepsOffsets);
 
     /// <summary>
-    /// A schedule that was delivered or cancelled must not be delivered before its tombstone is restored.
+    /// Pauses a schedule topic during the restore. Otherwise an already delivered or cancelled schedule could be
+    /// delivered before its tombstone is restored.
     /// </summary>
-    /// <remarks>A paused topic also takes the schedules that its target would reject today.</remarks>
+    /// <remarks>A paused topic also accepts schedules that its target topic would now reject.</remarks>
     private static KeyValuePair<string, string>[] GetSchedulePauseSetting(NewTopic topic) =>
         topic.Configs!.ContainsKey(Schedules.TargetSetting) ? [new(Schedules.PausedSetting, "true")] : [];
 
@@ -433,13 +435,13 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     /// <param name="reportProgress">Gets the size of each file after its last batch.</param>
     private async IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> ReadBatchesAsync(
         BackupTopic topic,
-        int number,
+        int partitionIndex,
         Action<long> reportProgress,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        foreach (var file in topic.Partitions[number].Files)
+        foreach (var file in topic.Partitions[partitionIndex].Files)
         {
-            var name = GetFileName(topic, number, file);
+            var name = GetFileName(topic, partitionIndex, file);
             await using var stream = store.OpenRead(name, file.Bytes);
             await foreach (var batch in LogFile.ReadAsync(stream, () => file.Bytes, cancellation).ConfigureAwait(false))
             {
@@ -449,7 +451,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                         $"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}");
                 }
 
-                yield return LogFile.RecordsOf(batch, topic.Name, number);
+                yield return LogFile.RecordsOf(batch, topic.Name, partitionIndex);
             }
 
             reportProgress(file.Bytes);
@@ -457,18 +459,18 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>Produces the records of a partition.</summary>
-    /// <param name="end">Where the partition ends now.</param>
-    /// <param name="groups">Gets the new offsets.</param>
+    /// <param name="end">The current end offset of the partition in the cluster.</param>
+    /// <param name="groups">Receives the translated group offsets.</param>
     private static async Task ProducePartitionAsync(
         Producer producer,
         BackupTopic topic,
-        int number,
+        int partitionIndex,
         long end,
         IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> batches,
         GroupRestore groups,
         CancellationToken cancellation)
     {
-        var partition = topic.Partitions[number];
+        var partition = topic.Partitions[partitionIndex];
         var pendingGroups = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
         var resumePositions = new List<(GroupPlace Group, Task<RecordPosition> Next)>();
         var recordsLeft = partition.Records;
@@ -484,13 +486,13 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 if (recordsLeft > 0 && !isResumePoint)
                 {
                     await producer.PostAsync(
-                        topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation)
+                        topic.Name, record.Key, record.Value, record.Headers, partitionIndex, record.Timestamp, cancellation)
                         .ConfigureAwait(false);
                     continue;
                 }
 
                 lastSend = producer.SendAsync(
-                    topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp,
+                    topic.Name, record.Key, record.Value, record.Headers, partitionIndex, record.Timestamp,
                     cancellation).AsTask();
                 while (pendingGroups.TryPeek(out next) && next.Offset <= record.Offset)
                 {
@@ -500,7 +502,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         }
 
         await producer.FlushAsync(cancellation).ConfigureAwait(false);
-        var topicPartition = new TopicPartition(topic.Name, number);
+        var topicPartition = new TopicPartition(topic.Name, partitionIndex);
         foreach (var (group, next) in resumePositions)
         {
             groups.Add(group, topicPartition, (await next.ConfigureAwait(false)).Offset);

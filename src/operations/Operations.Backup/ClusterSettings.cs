@@ -3,11 +3,11 @@ using Milena.Model;
 
 namespace Milena.Operations.Backup;
 
-/// <summary>The settings that apply to all brokers, and those of groups.</summary>
+/// <summary>Backs up and restores cluster-wide broker settings and group settings.</summary>
 internal static class ClusterSettings
 {
     /// <param name="before">The settings of the last run. Those that cannot be read now are kept.</param>
-    /// <param name="missing">Gets a sentence for what cannot be read.</param>
+    /// <param name="missing">Receives messages about settings that cannot be read.</param>
     public static async Task<IReadOnlyList<BackupSettings>> ReadAsync(
         AdminClient admin, IEnumerable<BackupSettings> before, List<string> missing, CancellationToken cancellation)
     {
@@ -23,7 +23,7 @@ internal static class ClusterSettings
             errorsOfSaved.Select(
                 error =>
                     $"The settings of {error.Key} in the backup are those of an earlier run: {error.Value.Message}"));
-        // Older brokers know no settings of groups.
+        // Older brokers do not support group settings, so those errors are not reported.
         missing.AddRange(
             described.Errors.Except(errorsOfSaved)
                 .Where(error => error.Value.Code is not (ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion))
@@ -59,7 +59,7 @@ internal static class ClusterSettings
     }
 
     /// <param name="brokers">The number of brokers in the cluster.</param>
-    /// <param name="notes">Gets a sentence for what the cluster refuses.</param>
+    /// <param name="notes">Receives the error messages of rejected changes.</param>
     public static async Task RestoreAsync(
         AdminClient admin,
         IEnumerable<BackupSettings> all,

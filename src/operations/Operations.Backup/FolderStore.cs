@@ -24,7 +24,7 @@ public sealed class FolderStore(string folder) : IBackupStore
                 FileMode.OpenOrCreate,
                 FileAccess.ReadWrite,
                 FileShare.None,
-                1,
+                bufferSize: 1,
                 FileOptions.DeleteOnClose);
         }
         catch (IOException e)
@@ -55,8 +55,8 @@ public sealed class FolderStore(string folder) : IBackupStore
             DiskSync.SyncFile(file);
         }
 
-        // The names of the files must be durable before the manifest that lists them, and the manifest before replaced
-        // files are deleted.
+        // Sync the directory entries of new files before publishing the manifest that lists them. Then sync the
+        // manifest's own entry, which must be durable before the replaced files are deleted.
         foreach (var written in _writtenFolders.Keys)
         {
             DiskSync.SyncFolder(written);
@@ -83,7 +83,7 @@ public sealed class FolderStore(string folder) : IBackupStore
     public Stream OpenRead(string file, long bytes) =>
         new FileStream(PathOf(file), FileMode.Open, FileAccess.Read, FileShare.Read, ReadBufferBytes);
 
-    /// <returns>Always empty: the next run overwrites such files.</returns>
+    /// <returns>Always empty, because the next run overwrites the files of an interrupted run.</returns>
     public Task<IReadOnlyCollection<string>> FindLeftoversAsync(
         IReadOnlySet<string> current, CancellationToken cancellation) =>
         Task.FromResult<IReadOnlyCollection<string>>([]);

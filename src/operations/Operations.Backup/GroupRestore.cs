@@ -29,8 +29,8 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
     }
 
     /// <summary>
-    /// Warns early about groups with members. They refuse offsets, which would otherwise show only at the end of the
-    /// restore.
+    /// Warns about groups with active members. The cluster rejects offset changes for such groups, which the user would
+    /// otherwise discover only at the end of the restore.
     /// </summary>
     public async Task WarnOfMembersAsync(IEnumerable<BackupTopic> topics, CancellationToken cancellation)
     {

@@ -3,14 +3,14 @@ namespace Milena.Operations.Backup;
 /// <summary>The storage of a backup. Its files have names such as <c>orders-0/00000000000000000120.log</c>.</summary>
 /// <remarks>
 /// Methods throw an <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/> that says what is wrong with
-/// the place.
+/// the storage location.
 /// </remarks>
 public interface IBackupStore : IDisposable
 {
     /// <summary>The name that the user knows: the path of a folder, or the address of a bucket.</summary>
     string Name { get; }
 
-    /// <summary>Where a file is, for messages.</summary>
+    /// <summary>Returns the full path or URL of a file, for use in messages.</summary>
     string PathOf(string file);
 
     /// <summary>Creates the location if necessary, and locks out other runs if the store can.</summary>
@@ -18,11 +18,11 @@ public interface IBackupStore : IDisposable
     /// <exception cref="BackupException">Another run writes here.</exception>
     IDisposable Enter();
 
-    /// <summary>The number in the names of a run's files.</summary>
+    /// <summary>Returns the number to put in the names of this run's files: <see cref="BackupFile.Copy"/>.</summary>
     /// <param name="copies">How often the topic was copied again from its start.</param>
     int NumberOf(int copies);
 
-    /// <returns>Null where there is none.</returns>
+    /// <returns>The manifest's bytes, or null if the store has no manifest.</returns>
     Task<byte[]?> FindManifestAsync(CancellationToken cancellation);
 
     /// <summary>Atomically replaces the manifest that was read last.</summary>

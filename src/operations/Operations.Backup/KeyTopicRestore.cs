@@ -5,8 +5,8 @@ using Milena.Model;
 namespace Milena.Operations.Backup;
 
 /// <summary>
-/// The topics of a restore that have a key index in the backup and in the cluster. They keep their offsets, which are
-/// versions.
+/// Restores the topics that have a key index both in the backup and in the cluster. Their offsets are preserved,
+/// because a record's offset is the version of its key.
 /// </summary>
 /// <param name="notes">Receives a sentence for each topic that loses its versions, or records.</param>
 internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions options, List<string> notes)
@@ -18,17 +18,17 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
 
     private const string MaxMessageBytes = "max.message.bytes";
 
-    /// <summary>The size of the batches for each of these topics.</summary>
+    /// <summary>The maximum batch size of each topic whose offsets are preserved.</summary>
     private readonly Dictionary<string, int> _batchBytes = [];
 
     public bool KeepsOffsets(string topic) => _batchBytes.ContainsKey(topic);
 
     /// <summary>Decides whether a topic of the backup keeps its offsets.</summary>
-    /// <param name="ends">Where its partitions end in the cluster; null if the restore creates it.</param>
+    /// <param name="ends">The topic's end offsets in the cluster; null if the topic does not exist yet.</param>
     /// <param name="hasRecords">
-    /// Whether it has records in the cluster, which moving the log start offset would delete.
+    /// Whether the topic already has records in the cluster. Advancing the log start offset would delete them.
     /// </param>
-    /// <exception cref="BackupException">It has to keep them, and cannot.</exception>
+    /// <exception cref="BackupException">The offsets must be preserved, but the existing topic prevents it.</exception>
     public async Task PlanAsync(
         BackupTopic topic, IReadOnlyDictionary<int, FoundOffset>? ends, bool hasRecords, CancellationToken cancellation)
     {
@@ -81,7 +81,7 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
     }
 
     /// <summary>Writes a partition, with its log start offset and its end offset.</summary>
-    /// <param name="end">Where the partition ends now.</param>
+    /// <param name="end">The current end offset of the partition in the cluster.</param>
     /// <param name="batches">All records of the partition's files.</param>
     /// <returns>How many records were left out.</returns>
     public async Task<long> WriteAsync(
@@ -119,7 +119,8 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
     private static bool IsTrue(string? setting) => bool.TryParse(setting, out var isTrue) && isTrue;
 
     /// <summary>
-    /// The log start offset to restore. The offset before it is the version of all keys without records.
+    /// Returns the log start offset to restore. It matters because a key without records has the version
+    /// <c>log start offset - 1</c>.
     /// </summary>
     private long GetLogStartOffset(BackupPartition partition)
     {

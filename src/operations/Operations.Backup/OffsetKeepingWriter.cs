@@ -7,24 +7,25 @@ namespace Milena.Operations.Backup;
 
 /// <summary>Writes records into a partition with a key index, each at the offset that it has in the backup.</summary>
 /// <remarks>
-/// Each batch begins where the last one has ended, and covers the offsets without records, as after compaction. The
-/// leader rejects a batch that begins elsewhere, so a second writer ends the restore and shifts no record. Methods
-/// throw <see cref="ClientException"/>.
+/// Each batch starts at the end offset of the previous batch and spans any unused offsets, like a compacted batch. The
+/// leader rejects a batch that starts elsewhere, so a concurrent writer fails the restore instead of shifting offsets.
+/// Methods throw <see cref="ClientException"/>.
 /// </remarks>
-/// <param name="end">Where the partition ends now.</param>
+/// <param name="end">The current end offset of the partition in the cluster.</param>
 /// <param name="maxBatchBytes">The size of a batch before compression. A larger record gets a batch of its own.</param>
 internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition partition, long end, int maxBatchBytes)
     : IDisposable
 {
     /// <summary>
-    /// Share groups keep a state for each offset of a batch, so longer gaps go into batches without records.
+    /// Limits the offset span of a batch with records, because share groups keep state for each offset in it. Longer
+    /// runs of unused offsets are written as empty batches.
     /// </summary>
     private const int MaxOffsetsPerBatch = 1 << 16;
 
     /// <summary>An upper bound for the lengths and deltas of one record or header.</summary>
     private const int OverheadBytes = 32;
 
-    /// <summary>As long as a producer tries to deliver a record.</summary>
+    /// <summary>Equal to the producer's default delivery timeout.</summary>
     private static readonly TimeSpan RetryTimeout = new ProducerOptions().DeliveryTimeout;
 
     private readonly ClusterLink _cluster = client.Cluster;
@@ -34,10 +35,12 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     /// <summary>The offset after the last one that was sent, or added to the batch.</summary>
     private long _nextOffset = end;
 
-    /// <summary>The producer by which the leader recognizes a retry, and the offset of its sequence 0.</summary>
+    /// <summary>
+    /// The producer id and epoch, which let the leader deduplicate retries, and the offset that has sequence 0.
+    /// </summary>
     private (long Id, short Epoch, long FirstOffset)? _producer;
 
-    /// <summary>Makes the empty partition start at an offset, which is not below its end.</summary>
+    /// <summary>Advances the log start offset of the empty partition to an offset at or after its end.</summary>
     public async Task StartAtAsync(long offset, CancellationToken cancellation)
     {
         if (offset > _nextOffset)
@@ -45,7 +48,8 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             await SkipToAsync(offset, RecordBatchHeader.None, cancellation).ConfigureAwait(false);
             await SendWithRetriesAsync(new RestoreRecordsRequest { LogStartOffset = offset }, cancellation)
                 .ConfigureAwait(false);
-            // A leader may forget a producer with its batches, and would then wait for the first sequence.
+            // The leader may drop the producer's state with the deleted batches, and would then expect sequence 0.
+            // Continue with a new producer id.
             _producer = null;
         }
     }
@@ -93,11 +97,12 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         batch.UncompressedBytes + bytes <= maxBatchBytes && offset - batch.BaseOffset < MaxOffsetsPerBatch;
 
     /// <param name="timestampMs">
-    /// For batches without records. A segment without any timestamp would hold retention up after each restart.
+    /// The timestamp for empty batches. A segment without any timestamp would delay retention after each restart.
     /// </param>
     private async Task SkipToAsync(long offset, long timestampMs, CancellationToken cancellation)
     {
-        // The last batch covers a short gap itself, because some clients fail on a fetch without any record.
+        // Extend the current batch over a few unused offsets instead of writing an empty batch, because some clients
+        // fail when a fetch returns only empty batches.
         if (_batch is not null && offset > _nextOffset && offset - _batch.BaseOffset <= MaxOffsetsPerBatch)
         {
             _batch.Skip((int)(offset - _nextOffset));

@@ -9,7 +9,7 @@ namespace Milena.Operations.Backup;
 /// memory at a time.
 /// </summary>
 /// <param name="create">
-/// Creates a file named after an offset that is not above any of its records. Called only when there is a record.
+/// Creates the file for a base offset. It is called only when there is a record to write.
 /// </param>
 /// <param name="first">The offset of the first file.</param>
 /// <param name="maxBytes">
@@ -52,7 +52,7 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
         _fileRecords++;
     }
 
-    /// <returns>Empty where there was no record.</returns>
+    /// <returns>The written files; empty if no record was added.</returns>
     public async Task<IReadOnlyList<BackupFile>> CompleteAsync(CancellationToken cancellation)
     {
         if (_batch is not null)

@@ -8,8 +8,8 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Access;
 
 /// <summary>
-/// Copies access rules, users and quotas. A part that the source refuses to tell becomes a note, and removes nothing
-/// here.
+/// Copies ACLs, users and quotas from the source cluster. If the source refuses to list one of these, the copier
+/// reports a note and deletes none of them locally.
 /// </summary>
 internal sealed class AccessCopier : IMirrorCopier
 {
@@ -32,11 +32,11 @@ internal sealed class AccessCopier : IMirrorCopier
 
         var administrators = policies.SelectMany(policy => policy.SuperUsers)
             .Concat((rules ?? []).Where(RuleGuard.IsAdministrative).Select(rule => rule.Principal)).ToHashSet();
-        var isOpen = policies.Exists(policy => policy.AllowWithoutRule);
+        var allowsWithoutAcl = policies.Exists(policy => policy.AllowWithoutRule);
 
-        // Users come last: a user may log in only when the ACLs that restrict it are there.
+        // Copy users last, so that a user cannot log in before the ACLs that restrict the user exist.
         var aclNotes = await CopyUnlessRejectedAsync(
-            "access rules", () => CopyRulesAsync(context, rules, isOpen, cancellation)).ConfigureAwait(false);
+            "access rules", () => CopyRulesAsync(context, rules, allowsWithoutAcl, cancellation)).ConfigureAwait(false);
         var quotaNotes =
             await CopyUnlessRejectedAsync("quotas", () => CopyQuotasAsync(context, cancellation)).ConfigureAwait(false);
         var userNotes = await CopyUnlessRejectedAsync(
@@ -53,18 +53,15 @@ internal sealed class AccessCopier : IMirrorCopier
         }
         catch (ClientException e) when (e.Code is ErrorCode.ClusterAuthorizationFailed or ErrorCode.UnsupportedVersion)
         {
-            return
-            [
-                new(subject, $"They are not copied. {e.Message}", IsWarning: e.Code
-                    == ErrorCode.ClusterAuthorizationFailed),
-            ];
+            var isUnauthorized = e.Code == ErrorCode.ClusterAuthorizationFailed;
+            return [new(subject, $"They are not copied. {e.Message}", IsWarning: isUnauthorized)];
         }
     }
 
     /// <param name="localRules">Null if this cluster has no authorizer.</param>
-    /// <param name="isOpen">Whether a resource without any rule is open to all here.</param>
+    /// <param name="allowsWithoutAcl">Whether a resource without any rule is open to all here.</param>
     private static async Task<List<MirrorNote>> CopyRulesAsync(
-        MirrorContext context, IReadOnlyList<AclRule>? localRules, bool isOpen, CancellationToken cancellation)
+        MirrorContext context, IReadOnlyList<AclRule>? localRules, bool allowsWithoutAcl, CancellationToken cancellation)
     {
         const string Subject = "access rules";
         var localAdmin = context.Own.Admin;
@@ -78,14 +75,14 @@ internal sealed class AccessCopier : IMirrorCopier
         {
             return
             [
-                new(Subject, "This cluster has no authorizer, so every client may do everything here. Set authorizer.class.name.", true),
+                new(Subject, "This cluster has no authorizer, so every client may do everything here. Set authorizer.class.name.", IsWarning: true),
             ];
         }
 
         var ledger =
             new Ledger<AclRule>(context, "rule", GetKeyParts, ToLedgerValues(sourceRules), ToLedgerValues(localRules));
         var topics = await localAdmin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
-        var guard = new RuleGuard(sourceRules, localRules, ledger.MadeHere, isOpen)
+        var guard = new RuleGuard(sourceRules, localRules, ledger.MadeHere, allowsWithoutAcl)
         {
             OwnTopics =
             [
@@ -100,7 +97,7 @@ internal sealed class AccessCopier : IMirrorCopier
         };
         var notes = ledger.Differences.ConvertAll(
             rule => new MirrorNote(RuleText.Of(rule), "It was deleted in this cluster, and stays deleted."));
-        if (isOpen)
+        if (allowsWithoutAcl)
         {
             notes.Add(
                 new(Subject, $"Resources without ACLs are open here, whatever the source does: {AccessPolicy.AllowWithoutRuleSetting}."));

@@ -5,9 +5,12 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Access;
 
-/// <summary>Finds the changes of rules that mean something else here than on the source. No I/O.</summary>
-/// <param name="madeHere">The rules of <paramref name="here"/> that the mirror has not copied.</param>
-/// <param name="isOpen">Whether a resource without any rule is open to all here.</param>
+/// <summary>
+/// Detects ACL changes that would have a different effect in the local cluster than in the source. Performs no I/O.
+/// </summary>
+/// <param name="here">All ACLs of the local cluster.</param>
+/// <param name="madeHere">The local ACLs that were created locally, not copied by the mirror.</param>
+/// <param name="isOpen">Whether the local cluster allows everyone to access a resource that has no ACL.</param>
 internal sealed class RuleGuard(
     IReadOnlyList<AclRule> source, IReadOnlyList<AclRule> here, IReadOnlySet<AclRule> madeHere, bool isOpen)
 {
@@ -60,8 +63,8 @@ internal sealed class RuleGuard(
             return null;
         }
 
-        // Clients have more permissions here while a denial is missing, unless it only keeps old writers out of the
-        // source.
+        // Warn about a skipped Deny ACL, because clients then have more permissions locally than in the source. The
+        // exception is an ACL whose only purpose is to keep old writers out of the source.
         var isWriteOnSwitchedTopic = IsForTopicIn(rule, SwitchedTopics) && rule.Operation == AclOperation.Write;
         var isWarning = rule.Permission == AclPermission.Deny && !DeniesAllWriters(rule) && !isWriteOnSwitchedTopic;
         return new MirrorNote(
@@ -94,7 +97,7 @@ internal sealed class RuleGuard(
     }
 
     /// <summary>
-    /// Says where a rule for many topics gives rights to topics of this cluster's own; null where it does not.
+    /// Returns a note if a prefixed or wildcard ACL also grants access to local, unmirrored topics; otherwise null.
     /// </summary>
     public MirrorNote? FindEffectOnOwnTopics(AclRule rule)
     {
@@ -130,14 +133,16 @@ internal sealed class RuleGuard(
         .Any(grant => MayOverlap(rule, grant));
 
     /// <summary>
-    /// Services create their topics when they first need them, and keep passwords and statements there.
+    /// Whether the ACL names a topic reserved for local services. Such a topic may not exist yet, because services
+    /// create their topics on demand. It can hold passwords and SQL statements.
     /// </summary>
     private bool IsForServiceTopic(AclRule rule) =>
         rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal }
             && !AllTopics.TakesTopic(rule.ResourceName) && !MirroredTopics.Contains(rule.ResourceName);
 
     /// <summary>
-    /// Such an ACL fences the source cluster, not a user. A narrower one may be a revocation, which must be copied.
+    /// Whether the ACL denies writes to everyone, which fences the source cluster. A narrower Deny ACL may instead
+    /// revoke a user's access, and must be copied.
     /// </summary>
     private static bool DeniesAllWriters(AclRule rule) => rule is
     {
