@@ -3,11 +3,11 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Access;
 
-/// <summary>Copies the users that log in by SCRAM, or names them where the source does not give their keys.</summary>
+/// <summary>Copies SCRAM users. If the source does not reveal their keys, reports the missing users instead.</summary>
 internal static class UserCopy
 {
     /// <param name="administrators">
-    /// Principals that administer this cluster. The source neither gives them passwords nor takes them away.
+    /// The administrators of the local cluster. The mirror never sets or deletes their passwords.
     /// </param>
     public static async Task<List<MirrorNote>> RunAsync(
         MirrorContext context, IReadOnlySet<string> administrators, CancellationToken cancellation)
@@ -41,7 +41,8 @@ internal static class UserCopy
 
         bool IsBlocked(LedgerChange<(string User, ScramMechanism Mechanism)> change)
         {
-            // If a password for one mechanism was set here, the source's for the other would be a second way to log in.
+            // If the user has a locally set password for one SCRAM mechanism, copying the source's password for the
+            // other mechanism would add a second way to log in.
             var addsSecondPassword = change.Value is not null && usersWithLocalPassword.Contains(change.Key.User);
             return IsAdministrator(change.Key.User) || addsSecondPassword;
         }

@@ -4,9 +4,12 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>What one of the two clusters says about some topics at the start of a round.</summary>
+/// <summary>
+/// A snapshot of topic metadata, settings and offsets in the source or the local cluster, taken at the start of a
+/// <see cref="FailbackRound"/>.
+/// </summary>
 /// <remarks>
-/// A member throws a <see cref="ClientException"/> for a topic or partition that the cluster has not responded for.
+/// Members throw a <see cref="ClientException"/> for a topic or partition that could not be read.
 /// </remarks>
 internal sealed class ClusterSide(
     MilenaClient client,
@@ -27,7 +30,7 @@ internal sealed class ClusterSide(
     public Results<string, TopicDescription> Topics => topics;
 
     /// <param name="stableEnds">
-    /// Whether a partition ends at its first open transaction, and not at its high watermark.
+    /// True to use last stable offsets as the end offsets; false to use high watermarks.
     /// </param>
     public static async Task<ClusterSide> ReadAsync(
         MilenaClient client, List<string> names, bool stableEnds, CancellationToken cancellation)
@@ -45,7 +48,7 @@ internal sealed class ClusterSide(
             ],
             cancellation: cancellation);
         var starts = client.Admin.ListOffsetsAsync(
-            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), false, cancellation);
+            partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), readCommitted: false, cancellation);
         var ends = client.Admin.ListOffsetsAsync(
             partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), stableEnds, cancellation);
         await Task.WhenAll(settings, starts, ends);
@@ -55,7 +58,7 @@ internal sealed class ClusterSide(
     public int GetPartitionCount(string topic) => topics[topic].Partitions.Count;
 
     /// <summary>
-    /// 0 for a partition that the topic does not have here. The same holds for <see cref="GetEndOffset"/>.
+    /// Returns the log start offset. Like <see cref="GetEndOffset"/>, returns 0 if the partition does not exist.
     /// </summary>
     public long GetStartOffset(TopicPartition partition) => GetOffset(starts, partition);
 
@@ -64,7 +67,7 @@ internal sealed class ClusterSide(
     public string? FindSetting(string topic, string name) =>
         settings[ConfigResource.Topic(topic)].GetValueOrDefault(name)?.Value;
 
-    /// <summary>Null if the setting is missing, or negative for no limit.</summary>
+    /// <summary>Returns a numeric setting, or null if the setting is missing or negative (unlimited).</summary>
     public long? FindLimit(string topic, string name) =>
         long.TryParse(FindSetting(topic, name), NumberStyles.None, CultureInfo.InvariantCulture, out var limit)
             ? limit

@@ -4,16 +4,18 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
-/// What settings, retention and compaction mean for the failback of a topic. Each member gives a sentence, or null.
+/// Checks whether settings, retention or compaction prevent the failback of a topic. Each check returns an error
+/// message, or null if it finds no problem.
 /// </summary>
 internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 {
     /// <summary>
-    /// Each offset that compaction has removed costs the source an empty transaction, of some milliseconds.
+    /// The maximum number of gaps (offsets removed by compaction) in a partition. Filling one gap in the source takes
+    /// an empty transaction, which costs several milliseconds.
     /// </summary>
     private const long MaxGaps = 100_000;
 
-    /// <summary>The part of a time limit after which operators are warned.</summary>
+    /// <summary>The fraction of a time limit after which operators are warned.</summary>
     private const double WarningThreshold = 0.75;
 
     private string Name => topic.Name;
@@ -43,7 +45,8 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     }
 
     /// <summary>
-    /// A gap may have held a tombstone, without which the source would keep a key that was deleted here.
+    /// The error to report for compacted offsets once tombstones may have expired. Without the tombstone, the source
+    /// would keep a key that was deleted locally.
     /// </summary>
     public string? OfGaps
     {

@@ -14,7 +14,7 @@ internal sealed class FailbackCopier : IMirrorCopier
     private Dictionary<(Guid Id, DateTimeOffset SwitchedAt), TopicReturn> _topics = [];
     private ByteRate? _rate;
 
-    /// <summary>Whether the last round has moved records, and more wait. False after one that has failed.</summary>
+    /// <summary>True if the last copy pass succeeded, made progress, and left records pending.</summary>
     private bool _isBusy;
 
     public string Kind => Back;
@@ -42,7 +42,7 @@ internal sealed class FailbackCopier : IMirrorCopier
         return [.. _topics.Values.Select(topic => topic.Note).OfType<MirrorNote>()];
     }
 
-    /// <summary>A cutover has nothing to wait for here.</summary>
+    /// <summary>Does nothing, because failback has no work to finish before a cutover.</summary>
     public Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
         Task.CompletedTask;
 
@@ -50,7 +50,7 @@ internal sealed class FailbackCopier : IMirrorCopier
     private async Task<List<MirrorTopic>> RunRoundAsync(
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
-        // The final ends are read first, so that the round's own ends are not below them.
+        // Read the final end offsets first, so that the snapshot taken by BeginAsync reaches at least as far.
         var ends = await ReadFinalEndOffsetsAsync(context, topics, cancellation);
         var round = await FailbackRound.BeginAsync(context, topics.ConvertAll(topic => topic.Name), cancellation);
         var results = await Task.WhenAll(topics.Shuffle().Select(async topic =>
@@ -65,8 +65,8 @@ internal sealed class FailbackCopier : IMirrorCopier
     private async Task HandBackTopicsAsync(
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
-        // A group that has members on the source refuses offsets for as long as they run, so it must not delay the
-        // topics.
+        // The source rejects offsets for a group as long as the group has active members there. Report such groups
+        // instead of waiting for them.
         var rejected = await Groups.OffsetReturn.RunAsync(context, topics, positions: null, cancellation);
         string? note = null;
         if (rejected is [var first, ..])
@@ -84,7 +84,8 @@ internal sealed class FailbackCopier : IMirrorCopier
     private static (Guid, DateTimeOffset) GetCutoverKey(MirrorTopic topic) => (topic.Id, topic.SwitchedAt);
 
     /// <summary>
-    /// The ends of the topics that are handed back, where all leaders have shut writers out and no transaction is open.
+    /// Reads the end offsets of the topics being handed back. A topic is included only when its offsets are final: all
+    /// leaders have blocked writes, and no transaction is open.
     /// </summary>
     private static async Task<Dictionary<Guid, List<long>>> ReadFinalEndOffsetsAsync(
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)

@@ -4,14 +4,15 @@ using Milena.Client;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
-/// What the topics of one round share: the facts about both clusters, and the lanes on which partitions take turns.
+/// The shared state of one pass of <see cref="FailbackCopier"/>: a snapshot of each cluster, and a pool of lanes. A
+/// lane is a set of connections that one partition uses at a time.
 /// </summary>
 /// <param name="hasEpochs">Whether each transaction on the source has an epoch of its own.</param>
 internal sealed class FailbackRound(MirrorContext context, ClusterSide source, ClusterSide own, bool hasEpochs)
 {
     private const int LaneCount = 8;
 
-    /// <summary>A cutover of other topics waits for the end of a round.</summary>
+    /// <summary>Keeps rounds short, because a cutover of other topics must wait for the current round.</summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromSeconds(5);
 
     private readonly Channel<int> _freeLanes = OpenLanes();
@@ -25,16 +26,16 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
 
     public bool HasEpochs => hasEpochs;
 
-    /// <summary>Whether partitions that have not had their turn should leave it to the next round.</summary>
+    /// <summary>Whether the round's time is used up, so that remaining partitions should wait for the next.</summary>
     public bool IsOver => context.Time.GetElapsedTime(_startedAt) > MaxDuration;
 
     public static async Task<FailbackRound> BeginAsync(
         MirrorContext context, List<string> topics, CancellationToken cancellation)
     {
         var source = await ClusterSide.ReadAsync(context.Source, topics, stableEnds: false, cancellation);
-        var own = await ClusterSide.ReadAsync(context.Own, topics, stableEnds: true, cancellation);
+        var local = await ClusterSide.ReadAsync(context.Own, topics, stableEnds: true, cancellation);
         return new FailbackRound(
-            context, source, own, await SourceTransactions.HasEpochsAsync(context.Source, cancellation));
+            context, source, local, await SourceTransactions.HasEpochsAsync(context.Source, cancellation));
     }
 
     public async Task RunInLaneAsync(Func<int, Task> work, CancellationToken cancellation)
@@ -51,8 +52,8 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
     }
 
     /// <summary>
-    /// A lane selects connections. Its number is fixed, so that rounds reuse them, and negative, so that no consumer
-    /// has it.
+    /// Creates the pool of lane numbers. The numbers are fixed so that later rounds reuse the same connections, and
+    /// negative so that they never collide with a consumer's lane.
     /// </summary>
     private static Channel<int> OpenLanes()
     {

@@ -3,7 +3,8 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
-/// Reads our partition forwards, in batches that a producer may send: markers, and records with consecutive offsets.
+/// Reads a local partition sequentially. Returns transaction markers, and data batches split into runs of consecutive
+/// offsets so that a producer can send them.
 /// </summary>
 /// <param name="start">The log start offset.</param>
 internal sealed class LocalLogReader(PartitionLink link, long start, long stableEnd)
@@ -16,8 +17,8 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     public long StableEnd => stableEnd;
 
     /// <summary>
-    /// The first batch that ends after an offset. It begins later if compaction or retention has removed that offset.
-    /// Offsets must not go back.
+    /// Returns the batch that contains the offset, or the next batch if compaction or retention removed that offset.
+    /// The offset must not decrease between calls.
     /// </summary>
     /// <returns>Null at the last stable offset.</returns>
     public async Task<StoredBatch?> ReadBatchFromAsync(long offset, CancellationToken cancellation)
@@ -47,7 +48,7 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
     }
 
     /// <summary>
-    /// The batch that <see cref="ReadBatchFromAsync"/> has returned, and those behind it that need no further fetch.
+    /// Returns the batch last returned by <see cref="ReadBatchFromAsync"/>, then the later batches already fetched.
     /// </summary>
     public IEnumerable<StoredBatch> GetBufferedBatches()
     {

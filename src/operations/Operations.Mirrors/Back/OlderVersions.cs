@@ -3,11 +3,12 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Sends requests whose newest versions mean something else, or are for brokers alone.</summary>
+/// <summary>Sends requests at a capped API version, for APIs whose newer versions differ in meaning or are broker-only.</summary>
 internal static class OlderVersions
 {
     /// <summary>
-    /// Asks in the newest common version up to <paramref name="newest"/>. The response must have no byte fields.
+    /// Sends a request at the highest common version up to <paramref name="newest"/>. The response must have no byte
+    /// fields, because its buffer is released before this method returns.
     /// </summary>
     /// <exception cref="NotSupportedException">
     /// An older version is needed, and the connection is not one over TCP.

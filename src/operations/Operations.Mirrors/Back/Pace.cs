@@ -8,7 +8,7 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
     private readonly long _start = time.GetTimestamp();
     private TimeSpan _throttledUntil;
 
-    /// <summary>How long it takes until what was sent fits the limit.</summary>
+    /// <summary>The time to wait before sending again to stay within the limit; zero or negative for none.</summary>
     public TimeSpan Debt
     {
         get
@@ -41,14 +41,15 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
 }
 
 /// <summary>
-/// When one partition may write: in turns, within the rate limit, and without leaving transactions open for long.
+/// Decides when a partition may write to the source. Partitions write in time slices, called turns, that respect the
+/// rate limit and avoid leaving transactions open for long.
 /// </summary>
 internal sealed class Pace(ByteRate rate, TimeProvider time)
 {
     private static readonly TimeSpan MaxTurn = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a turn lasts at most while a transaction is open. The source aborts one that stays open for 15 minutes.
+    /// The longer limit that applies while a transaction is open. The source aborts a transaction after 15 minutes.
     /// </summary>
     private static readonly TimeSpan MaxTurnInTransaction = TimeSpan.FromSeconds(10);
 
@@ -68,7 +69,7 @@ internal sealed class Pace(ByteRate rate, TimeProvider time)
 
     public void RecordSentBytes(int bytes) => rate.RecordSentBytes(bytes);
 
-    /// <summary>Waits for the rate limit. An open transaction does not wait: its bytes delay what follows it.</summary>
+    /// <summary>Waits for the rate limit. While a transaction is open, the wait is deferred until it ends.</summary>
     /// <returns>False when the turn is over.</returns>
     public async ValueTask<bool> MayProceedAsync(bool hasOpenTransaction, CancellationToken cancellation)
     {

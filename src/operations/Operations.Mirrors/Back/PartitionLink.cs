@@ -5,20 +5,21 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>A whole record batch, as it lies in a log.</summary>
+/// <summary>A complete record batch, as stored in a log.</summary>
 /// <param name="IsAborted">
-/// Whether its records belong to an aborted transaction. Only a fetch of stable batches knows that.
+/// Whether the batch belongs to an aborted transaction. Set only by read-committed fetches.
 /// </param>
 internal readonly record struct StoredBatch(
     RecordBatchHeader Header, ReadOnlyMemory<byte> Bytes, bool IsAborted = false)
 {
-    /// <summary>How a marker ends its transaction; null for other batches.</summary>
+    /// <summary>Commit or abort if the batch is a transaction marker; otherwise null.</summary>
     public ControlRecordType? Outcome =>
         Header.IsControl && EndTransactionMarker.TryRead(Bytes.Span, out var marker) ? marker.Type : null;
 }
 
 /// <summary>
-/// Reads and writes whole batches at the leader of one partition. It never retries: a new link finds a new leader.
+/// Reads and writes whole batches at the leader of one partition. It never retries; after a leader change, the caller
+/// must create a new link.
 /// </summary>
 /// <param name="lane">
 /// The connections to use. Links that work at the same time need different lanes, because a fetch may wait.
@@ -27,7 +28,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
 {
     private const int FetchBytes = 1 << 20;
 
-    /// <summary>With later versions, brokers expect transactions that have an epoch each (KIP-890).</summary>
+    /// <summary>The last Produce version that does not require a new epoch for each transaction (KIP-890).</summary>
     private const short LastProduceWithoutEpochs = 11;
 
     public ClusterLink Cluster => client.Cluster;
@@ -37,7 +38,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
     public int Lane => lane;
 
     /// <summary>
-    /// Whether the topic rejects producers. Batches are then sent as in a restore, with their offsets.
+    /// Whether the topic rejects ordinary producers. If so, batches are sent with their offsets by RestoreRecords.
     /// </summary>
     public bool IsConditionalOnly { get; init; }
 
@@ -197,7 +198,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                 break;
             }
 
-            // Batches get a new checksum on their way, which would hide damage.
+            // Verify the CRC now. The replay computes a new one, which would hide any corruption.
             if (!isReadable || RecordBatchHeader.ComputeCrc(bytes.Span[..header.SizeInBytes]) != header.Crc)
             {
                 throw new InvalidDataException($"{Name} has a damaged batch at or after offset {from}.");

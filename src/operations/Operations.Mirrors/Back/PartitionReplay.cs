@@ -3,10 +3,10 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Writes our batches to the source for one turn, each at the offset that it has here.</summary>
+/// <summary>Writes local batches to the source at the same offsets, for one time slice (see <see cref="Pace"/>).</summary>
 /// <remarks>
-/// Every request is one that another supervisor at the same offset would send too, and that the source carries out
-/// once. After any surprise, the source's log says how far the replay is.
+/// Requests are deterministic and idempotent: a concurrent supervisor at the same offset sends the same request, and
+/// the source applies it once. After an unexpected result, the replay reads the source's log to find its position.
 /// </remarks>
 /// <param name="gapsError">Why offsets that compaction has removed must not be filled; null if they may.</param>
 internal sealed class PartitionReplay(
@@ -18,32 +18,32 @@ internal sealed class PartitionReplay(
     Pace pace,
     string? gapsError)
 {
-    /// <summary>Brokers recognize a repetition of a producer's last five batches.</summary>
+    /// <summary>Brokers detect duplicates only among a producer's last five batches.</summary>
     private const int MaxInFlight = 5;
 
     private static readonly TimeSpan MarkerWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The writers of slots without an open transaction, as long as nobody else has moved the tail.</summary>
+    /// <summary>Cached producers without an open transaction. Cleared when anyone else writes to the source.</summary>
     private readonly Dictionary<Slot, Writer> _idle = [];
 
-    /// <summary>The producer whose batch the source has just taken, so that it knows its sequence.</summary>
+    /// <summary>The producer of the last accepted batch. The source is sure to know this producer's sequence.</summary>
     private long? _lastWriter;
 
     /// <summary>Writes up to an offset, or until the turn is over.</summary>
-    /// <exception cref="MirrorRejectedException">Equal offsets cannot be kept.</exception>
-    /// <exception cref="ClientException">A cluster refuses or does not respond. A later turn may go on.</exception>
+    /// <exception cref="MirrorRejectedException">The records cannot get the same offsets in the source.</exception>
+    /// <exception cref="ClientException">A request failed or timed out. A later turn may succeed.</exception>
     public async Task RunAsync(long end, CancellationToken cancellation)
     {
-        await AdvanceTailAsync(TimeSpan.Zero, 0, cancellation);
+        await AdvanceTailAsync(TimeSpan.Zero, expectedOffsets: 0, cancellation);
         while (tail.Next < end && await pace.MayProceedAsync(tail.HasOpenTransaction, cancellation)
             && await own.ReadBatchFromAsync(tail.Next, cancellation) is { } batch)
         {
             var isGap = batch.Header.BaseOffset > tail.Next;
             if ((isGap || batch.Header.IsTransactional) && !transactions.HasEpochs && !pace.IsAlone)
             {
-                // Without epochs, the source cannot tell a late request of another supervisor from one about the slot's
-                // next transaction.
+                // Without per-transaction epochs, the source could apply another supervisor's delayed request to the
+                // next transaction with the same transactional id. Wait until the other supervisor has stopped.
                 return;
             }
 
@@ -72,7 +72,7 @@ internal sealed class PartitionReplay(
                     await Task.Delay(BusyPause, pace.Time, cancellation);
                 }
 
-                var hasAdvanced = await AdvanceTailAsync(TimeSpan.Zero, 0, cancellation);
+                var hasAdvanced = await AdvanceTailAsync(TimeSpan.Zero, expectedOffsets: 0, cancellation);
                 if (!hasAdvanced && !isBusy)
                 {
                     throw;
@@ -81,13 +81,13 @@ internal sealed class PartitionReplay(
         }
     }
 
-    /// <param name="expected">How many offsets our last request adds.</param>
+    /// <param name="expectedOffsets">How many offsets our last request adds.</param>
     /// <returns>Whether the tail has moved.</returns>
-    private async Task<bool> AdvanceTailAsync(TimeSpan wait, int expected, CancellationToken cancellation)
+    private async Task<bool> AdvanceTailAsync(TimeSpan wait, int expectedOffsets, CancellationToken cancellation)
     {
         var before = tail.Next;
         await check.FollowAsync(wait, cancellation);
-        if (tail.Next != before + expected)
+        if (tail.Next != before + expectedOffsets)
         {
             _idle.Clear();
             pace.OnOtherSupervisor();
@@ -96,7 +96,7 @@ internal sealed class PartitionReplay(
         return tail.Next != before;
     }
 
-    /// <returns>Null if another supervisor has gone on meanwhile.</returns>
+    /// <returns>Null if another supervisor has written to the source in the meantime.</returns>
     private async Task<Writer?> AcquireFreeWriterAsync(bool commits, CancellationToken cancellation)
     {
         var slot = tail.FreeSlot(commits);
@@ -106,7 +106,7 @@ internal sealed class PartitionReplay(
         }
 
         writer = await transactions.FindAsync(slot, cancellation);
-        return await AdvanceTailAsync(TimeSpan.Zero, 0, cancellation) ? null : writer;
+        return await AdvanceTailAsync(TimeSpan.Zero, expectedOffsets: 0, cancellation) ? null : writer;
     }
 
     private Task FillGapAsync(CancellationToken cancellation)
@@ -116,28 +116,29 @@ internal sealed class PartitionReplay(
             throw new MirrorRejectedException(gapsError);
         }
 
-        return WriteMarkerAsync(null, commits: false, cancellation);
+        // Fill the compacted offset with the abort marker of an empty transaction.
+        return WriteMarkerAsync(openWriter: null, commits: false, cancellation);
     }
 
     /// <summary>Makes the source write a marker.</summary>
-    /// <param name="open">
-    /// The writer of the transaction that it ends; null for a marker that only takes an offset.
+    /// <param name="openWriter">
+    /// The producer whose transaction the marker ends; null to end an empty transaction that only occupies an offset.
     /// </param>
-    private async Task WriteMarkerAsync(Writer? open, bool commits, CancellationToken cancellation)
+    private async Task WriteMarkerAsync(Writer? openWriter, bool commits, CancellationToken cancellation)
     {
-        if ((open ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
+        if ((openWriter ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;
         }
 
-        if (open is null)
+        if (openWriter is null)
         {
             await transactions.AddAsync(writer, cancellation);
         }
 
         var offset = tail.Next;
         var next = await transactions.EndAsync(writer, commits, cancellation);
-        await AdvanceTailAsync(MarkerWait, 1, cancellation);
+        await AdvanceTailAsync(MarkerWait, expectedOffsets: 1, cancellation);
         _lastWriter = null;
         if (tail.Next == offset + 1)
         {
@@ -161,19 +162,19 @@ internal sealed class PartitionReplay(
                 $"{source.Name}: offset {first.BaseOffset} is in a transaction. Set {KeyIndexes.ConditionalOnlySetting}=false at the source.");
         }
 
-        var known = first.IsTransactional ? tail.WriterFor(first.ProducerId, commits) : tail.PlainWriter;
-        if ((known ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
+        var existingWriter = first.IsTransactional ? tail.WriterFor(first.ProducerId, commits) : tail.PlainWriter;
+        if ((existingWriter ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;
         }
 
-        if (known is null && !transactions.HasEpochs)
+        if (existingWriter is null && !transactions.HasEpochs)
         {
             await transactions.AddAsync(writer, cancellation);
         }
 
-        // A source that does not know the producer takes any sequence, and so a second batch in place of a first that
-        // has failed.
+        // The source accepts any sequence from an unknown producer. If the first pipelined batch failed, the second
+        // would take its offset. So send a single batch until the source knows the producer.
         List<(RecordBatchHeader Header, byte[] Bytes)> batches = [];
         var offset = first.BaseOffset;
         var maxBatches = _lastWriter == writer.Id ? MaxInFlight : 1;

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>The failback of one partition, from round to round.</summary>
+/// <summary>Runs the failback of one partition, and keeps its progress between copy passes (rounds).</summary>
 /// <param name="switchOffset">Where the partition ended at the cutover.</param>
 /// <param name="checkpoint">
 /// An offset up to which a supervisor has found both logs to agree, with no transaction open.
@@ -13,7 +13,9 @@ internal sealed class PartitionReturn(
 {
     private SourceTail? _tail;
 
-    /// <summary>Within a round, the tail may pass the end that the round knows.</summary>
+    /// <summary>
+    /// Limits the data loss checks to once per round, because the replay may advance past the round's offset snapshot.
+    /// </summary>
     private FailbackRound? _lastCheckedRound;
 
     public TopicPartition Name => name;
@@ -21,11 +23,12 @@ internal sealed class PartitionReturn(
     /// <summary>The first offset that is not known to be on the source.</summary>
     public long Next => _tail?.Next ?? Math.Max(switchOffset, checkpoint);
 
+    /// <summary>The offset up to which both logs are known to match, with no transaction open.</summary>
     public long Settled => _tail?.Settled ?? Next;
 
-    /// <summary>Finds out how far the source is, and writes nothing.</summary>
-    /// <param name="finalEnd">Our end, if it is final. The source may then have gone on from there.</param>
-    /// <exception cref="MirrorRejectedException">Equal offsets cannot be kept.</exception>
+    /// <summary>Determines how much of the local log the source already has. Writes nothing.</summary>
+    /// <param name="finalEnd">The local end offset, if final. The source may have new records after it.</param>
+    /// <exception cref="MirrorRejectedException">The records cannot get the same offsets in the source.</exception>
     public async Task CheckAsync(FailbackRound round, int lane, long? finalEnd, CancellationToken cancellation)
     {
         var start = round.Source.GetStartOffset(name);
@@ -72,13 +75,13 @@ internal sealed class PartitionReturn(
         }
         catch (MirrorRejectedException) when (Settled == finalEnd)
         {
-            // Applications have returned early. What they write follows all that is here.
+            // Applications moved back to the source early. That is harmless: their records follow all local records.
         }
 
         TailCheck.RejectStrays(_tail, name);
     }
 
-    /// <summary>Gives the partition its turn, if records wait.</summary>
+    /// <summary>Replays pending records to the source for one time slice.</summary>
     public async Task FlowAsync(
         FailbackRound round, int lane, FailbackBlockers obstacles, CancellationToken cancellation)
     {

@@ -3,8 +3,8 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
-/// Undoes what a broker did to a batch and refuses from a producer: gaps between offsets, a delete horizon, the append
-/// time.
+/// Converts a stored batch to batches that a producer may send. Brokers reject produced batches that have offset gaps,
+/// a delete horizon or log append time, so the conversion removes these.
 /// </summary>
 internal static class RecordRuns
 {
@@ -41,7 +41,7 @@ internal static class RecordRuns
             RecordCount = 0,
         };
         var reader = new RecordReader(section.Span);
-        for (var at = 0; reader.TryRead(out var record); at = reader.Position)
+        for (var recordStart = 0; reader.TryRead(out var record); recordStart = reader.Position)
         {
             var offset = header.BaseOffset + record.OffsetDelta;
             var timestamp = hasAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
@@ -57,7 +57,7 @@ internal static class RecordRuns
                 };
             }
 
-            AppendRecord(section.Span[at..reader.Position], timestamp - run.BaseTimestamp, run.RecordCount, records);
+            AppendRecord(section.Span[recordStart..reader.Position], timestamp - run.BaseTimestamp, run.RecordCount, records);
             run = run with
             {
                 LastOffsetDelta = run.RecordCount,
@@ -79,12 +79,14 @@ internal static class RecordRuns
     private static void AppendRecord(
         ReadOnlySpan<byte> record, long timestampDelta, int offsetDelta, PooledBytes records)
     {
-        var at = 0;
-        _ = Varint.TryReadInt32(record, ref at, out _);
-        var attributes = record[at++];
-        _ = Varint.TryReadInt64(record, ref at, out _);
-        _ = Varint.TryReadInt32(record, ref at, out _);
-        var rest = record[at..];
+        var position = 0;
+        _ = Varint.TryReadInt32(record, ref position, out _); // Skip the length.
+        var attributes = record[position++];
+        _ = Varint.TryReadInt64(record, ref position, out _); // Skip the old timestamp delta.
+        _ = Varint.TryReadInt32(record, ref position, out _); // Skip the old offset delta.
+        var rest = record[position..];
+
+        // Write the new length, the attributes (1 byte) and the new deltas, then the key, value and headers.
         var free = records.Free(Varint.MaxBytes32 + 1 + Varint.MaxBytes64 + Varint.MaxBytes32);
         var written = Varint.WriteInt32(
             free, 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(offsetDelta) + rest.Length);

@@ -3,20 +3,23 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
-/// How far one partition has flowed back, and which producers write next. All of it can be read again from the source's
-/// log.
+/// Tracks how far a partition has been replayed to the source, and which producers write the next batches. This state
+/// can be rebuilt from the source's log.
 /// </summary>
 /// <param name="settled">An offset up to which both logs are known to agree, with no transaction open.</param>
 internal sealed class SourceTail(long settled)
 {
-    /// <summary>Producer ids from here on are never given out by a cluster, which counts up from 0.</summary>
+    /// <summary>
+    /// The base of the synthetic producer ids for non-transactional (plain) batches. Clusters assign ids upward from 0
+    /// and never reach this range.
+    /// </summary>
     private const long FirstPlainProducer = 1L << 62;
 
     private readonly Dictionary<long, OpenTransaction> _openTransactions = [];
 
     /// <summary>
-    /// Where the run of batches without transactions began that ends at <see cref="Next"/>; null if another batch ends
-    /// there.
+    /// The first offset of the current run of replayed non-transactional batches; null if the last batch was of
+    /// another kind.
     /// </summary>
     private long? _runStart;
 
@@ -33,11 +36,10 @@ internal sealed class SourceTail(long settled)
     /// so the source stores the batch once, however many supervisors send it.
     /// </summary>
     public Writer PlainWriter =>
-        new(null, FirstPlainProducer + (_runStart ?? Next), 0, ComputeSequence(Next, _runStart ?? Next));
+        new(Slot: null, FirstPlainProducer + (_runStart ?? Next), Epoch: 0, ComputeSequence(Next, _runStart ?? Next));
 
     /// <summary>
-    /// Whether a batch on the source is one without a transaction that was replayed, at the offset that it was meant
-    /// for.
+    /// Whether a source batch is a replayed non-transactional batch that was stored at its intended offset.
     /// </summary>
     public static bool IsPlainReplay(in RecordBatchHeader batch) =>
         !batch.IsTransactional && batch.ProducerId >= FirstPlainProducer
@@ -58,9 +60,9 @@ internal sealed class SourceTail(long settled)
     /// The producer that takes an application's next batch or marker; null if it needs a new transaction.
     /// </summary>
     /// <remarks>
-    /// An open transaction whose records are all gone here cannot be distinguished from one that begins now. So the
-    /// next transaction with the same outcome continues it, which is its own at the latest. Each record gets its
-    /// outcome, whichever marker ends it.
+    /// If all replayed records of an open transaction were removed locally, its local producer is unknown, and its
+    /// remaining batches look like a new transaction. So the next local transaction with the same outcome adopts the
+    /// orphan; at the latest, the original transaction does. The outcome is correct whichever marker ends it.
     /// </remarks>
     public Writer? WriterFor(long ownProducer, bool commits)
     {
@@ -83,16 +85,14 @@ internal sealed class SourceTail(long settled)
             open => open is { Writer.Slot: null } or { Writer.Slot.Commits: null, OwnProducer: null });
 
     /// <summary>
-    /// Takes the source's batch that ends at <see cref="Next"/>, which an earlier supervisor may have written.
+    /// Resumes after the source batch that ends at <see cref="Next"/>, which an earlier supervisor may have written.
     /// </summary>
     public void BeginAfter(in RecordBatchHeader batch) =>
         _runStart = IsPlainReplay(batch) ? batch.ProducerId - FirstPlainProducer : null;
 
-    /// <summary>Takes the next batch of the source's log.</summary>
-    /// <param name="slot">
-    /// Of a batch in a transaction, if known. So is <paramref name="ownProducer"/>, the producer of the same records
-    /// here.
-    /// </param>
+    /// <summary>Advances past the next batch of the source's log, which is known to be part of the replay.</summary>
+    /// <param name="slot">The transactional id of a transactional batch, if known.</param>
+    /// <param name="ownProducer">The producer id of the same records in the local log, if known.</param>
     public void Add(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
     {
         Pass(batch, slot, ownProducer);
@@ -109,7 +109,7 @@ internal sealed class SourceTail(long settled)
     }
 
     /// <summary>
-    /// As <see cref="Add"/>, for a batch that may be another writer's: only what follows it shows that.
+    /// Like <see cref="Add"/>, but leaves the batch unverified. Only later batches show whether another writer wrote it.
     /// </summary>
     public void Pass(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
     {
@@ -133,7 +133,7 @@ internal sealed class SourceTail(long settled)
     private static int ComputeSequence(long offset, long runStart) => (int)((offset - runStart) & int.MaxValue);
 
     /// <param name="OwnProducer">
-    /// The producer of the transaction here; null if all its records that have flowed back are gone here.
+    /// The transaction's producer id in the local log; null if all its replayed records were removed locally.
     /// </param>
     public sealed record OpenTransaction(Writer Writer, long FirstOffset, long? OwnProducer);
 }

@@ -6,19 +6,19 @@ namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>One of a partition's transactional ids on the source.</summary>
 /// <param name="Commits">
-/// Whether its transactions commit. The id keeps that outcome known after their records are gone here. Null for the ids
-/// of versions up to 0.3.0, whose open transactions are still continued.
+/// Whether the id is used for transactions that commit or that abort. The id encodes the outcome so that it stays known
+/// after the local records are removed. Null for ids from versions up to 0.3.0, whose open transactions are continued.
 /// </param>
 internal readonly record struct Slot(bool? Commits, int Number);
 
-/// <summary>A producer of ours on the source.</summary>
+/// <summary>A producer identity with which the replay writes to the source.</summary>
 /// <param name="Slot">Null for records outside of transactions.</param>
-/// <param name="Sequence">That of its next record.</param>
+/// <param name="Sequence">The sequence number of the producer's next record.</param>
 internal readonly record struct Writer(Slot? Slot, long Id, short Epoch, int Sequence);
 
 /// <summary>
-/// The transactional ids with which one partition's transactions are replayed: a numbered slot for each that is open at
-/// a time.
+/// Manages the transactional ids used to replay one partition's transactions. Each concurrently open transaction uses
+/// a separate numbered id, called a <see cref="Slot"/>.
 /// </summary>
 /// <remarks>
 /// An id is never taken over with InitProducerId, which would abort its open transaction. All supervisors share its
@@ -64,7 +64,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         return $"{Prefix}{source.Name}-{outcome}{slot.Number}";
     }
 
-    /// <summary>The slot that has a producer id now; null for a producer that is not ours.</summary>
+    /// <summary>Finds the slot that currently uses a producer id; null if the id does not belong to the replay.</summary>
     public async Task<Slot?> SlotOfAsync(long producerId, CancellationToken cancellation)
     {
         // The lowest free slot is always used, so the first unknown id ends the search.
@@ -98,14 +98,14 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
 
         if (found.State.StartsWith("Prepare", StringComparison.Ordinal))
         {
-            // Its marker may not be in the log yet.
+            // The previous transaction is still completing, so its marker may not be in the log yet.
             throw CreateBusyError(slot);
         }
 
-        var writer = new Writer(slot, found.ProducerId, (short)found.ProducerEpoch, 0);
+        var writer = new Writer(slot, found.ProducerId, (short)found.ProducerEpoch, Sequence: 0);
 
-        // The sequence goes on if the last transaction had the same epoch, as it may have had before the source was
-        // upgraded.
+        // Continue the sequence if the last transaction used the same epoch. Even with per-transaction epochs, that
+        // happens if the last transaction ran before the source was upgraded.
         var producers = (await admin.DescribeProducersAsync([source.Name], cancellation))[source.Name];
         return producers.FirstOrDefault(
             producer => producer.ProducerId == writer.Id && producer.ProducerEpoch == writer.Epoch) switch
@@ -164,8 +164,8 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     {
         for (var timeout = MaxTimeout; ; timeout /= 2)
         {
-            // A request that names a producer creates an unknown id (KIP-360), and is refused for a known id that has
-            // another producer. So a supervisor that comes second changes nothing.
+            // With a producer id set, InitProducerId creates a missing transactional id (KIP-360), but fails if the id
+            // exists with another producer. The dummy producer id thus keeps a second supervisor from fencing the first.
             var request = new InitProducerIdRequest
             {
                 TransactionalId = IdOf(slot),
@@ -193,7 +193,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     }
 
     /// <summary>
-    /// Asks once: before a request is repeated, the caller must see whether another supervisor has gone on.
+    /// Sends a request without retrying. Before a retry, the caller must check whether another supervisor has written.
     /// </summary>
     private async Task<T> SendToCoordinatorAsync<T>(
         Slot slot,
