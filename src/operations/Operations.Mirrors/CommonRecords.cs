@@ -5,21 +5,21 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors;
 
 /// <summary>
-/// Says how far an offset means the same record in both clusters. No offset may be copied beyond that, in either
-/// direction.
+/// Determines up to which offsets both clusters hold the same records. Consumer offsets beyond that limit must not be
+/// copied in either direction.
 /// </summary>
 public static class CommonRecords
 {
     /// <summary>
-    /// The mark of a topic whose failback was found open. Its value names the cutover, so it says nothing about a later
-    /// one.
+    /// The metadata key set when a topic passes the failback checks. Its value is the cutover time, so the entry does
+    /// not apply to a later cutover.
     /// </summary>
     private const string FailbackOpenMark = "back.open";
 
     /// <summary>
     /// By partition, the offset from which the source's records may differ from ours; null while the topic follows.
     /// </summary>
-    /// <remarks>Records that have flowed back count as far as the stored checkpoints of failback go.</remarks>
+    /// <remarks>Records replayed by failback count as common up to the last stored checkpoint.</remarks>
     public static IReadOnlyList<long>? CommonEnds(this MirrorTopic topic)
     {
         if (topic.State < MirrorState.Switched)
@@ -57,12 +57,12 @@ public static class CommonRecords
     internal static bool IsBeingForced(this MirrorTopic topic) =>
         topic is { State: MirrorState.Sealing, IsForced: true };
 
-    /// <summary>Whether failback was found open at some time since the last cutover.</summary>
+    /// <summary>Whether the topic has passed the failback checks at any time since the last cutover.</summary>
     internal static bool HasFlowedBack(this MirrorTopic topic) =>
         topic.State >= MirrorState.Switched
         && topic.Marks.GetValueOrDefault(FailbackOpenMark) == FormatCutoverTime(topic);
 
-    /// <summary>Whether failback is asked for, and was found open.</summary>
+    /// <summary>Whether failback is requested and the topic has passed the failback checks.</summary>
     internal static bool FlowsBack(this MirrorTopic topic) =>
         topic.State != MirrorState.Switched && topic.HasFlowedBack();
 

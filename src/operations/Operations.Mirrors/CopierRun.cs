@@ -3,7 +3,7 @@ using Milena.Platform;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Runs the rounds of one copier, and remembers how the last one went.</summary>
+/// <summary>Runs one copier repeatedly, and keeps the outcome of its last pass (round).</summary>
 internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDisposable
 {
     private readonly SemaphoreSlim _mutex = new(1);
@@ -11,11 +11,11 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     private readonly ChangeSignal _completed = new();
     private long _roundsStarted;
     private long _lastCompleted;
-    private volatile Outcome _last = new(null, null, [], []);
+    private volatile Outcome _last = new(At: null, Error: null, Notes: [], Topics: []);
     private volatile TaskCompletionSource _interrupted = new();
 
     /// <param name="At">The timestamp of the last round that succeeded.</param>
-    /// <param name="Topics">As that round saw them.</param>
+    /// <param name="Topics">The state of the topics during the last successful round.</param>
     private sealed record Outcome(
         long? At, string? Error, IReadOnlyList<MirrorNote> Notes, IReadOnlyList<MirrorTopic> Topics);
 
@@ -39,13 +39,13 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
             var changed = link.Host.Changed;
             await _mutex.WaitAsync(stopping);
             var requested = _requested.Next();
-            var number = Interlocked.Increment(ref _roundsStarted);
+            var roundNumber = Interlocked.Increment(ref _roundsStarted);
             var before = _last;
             MirrorContext? context;
             TimeSpan? duration;
             try
             {
-                // Read within the turn: a round that began after a cutover must not see the state before it.
+                // Read the context under the mutex, so that a round that starts after a cutover sees the new state.
                 context = link.FindContext();
                 duration = context is { Stored.IsPaused: false } ? await RunRoundAsync(context, stopping) : null;
             }
@@ -56,7 +56,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
 
             if (context is { Stored.IsPaused: true } || _last.At != before.At)
             {
-                Volatile.Write(ref _lastCompleted, number);
+                Volatile.Write(ref _lastCompleted, roundNumber);
                 _completed.Notify();
             }
 
@@ -84,31 +84,31 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     /// <param name="skipPause">Ends the pause before that round.</param>
     public async Task WhenRoundCompletesAsync(bool skipPause)
     {
-        var begun = Volatile.Read(ref _roundsStarted);
+        var roundsStartedBefore = Volatile.Read(ref _roundsStarted);
         if (skipPause)
         {
             _requested.Notify();
         }
 
         var completed = _completed.Next();
-        while (Volatile.Read(ref _lastCompleted) <= begun)
+        while (Volatile.Read(ref _lastCompleted) <= roundsStartedBefore)
         {
             await completed;
             completed = _completed.Next();
         }
     }
 
-    /// <summary>Waits for the end of the round that runs, and lets none begin until <see cref="Release"/>.</summary>
+    /// <summary>Waits for the current round to end, and blocks new rounds until <see cref="Release"/>.</summary>
     /// <param name="interrupt">Cancels the round that runs.</param>
     public Task HoldAsync(bool interrupt, CancellationToken cancellation)
     {
-        var turn = _mutex.WaitAsync(cancellation);
+        var acquired = _mutex.WaitAsync(cancellation);
         if (interrupt)
         {
             _interrupted.TrySetResult();
         }
 
-        return turn;
+        return acquired;
     }
 
     public void Release() => _mutex.Release();
@@ -118,14 +118,14 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     /// <returns>How long the round took; zero if it failed.</returns>
     private async Task<TimeSpan> RunRoundAsync(MirrorContext context, CancellationToken stopping)
     {
-        using var round = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        using var roundCancellation = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var began = link.Time.GetTimestamp();
         var interrupted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _interrupted = interrupted;
-        var copying = CheckAndCopyAsync(context, round.Token);
+        var copying = CheckAndCopyAsync(context, roundCancellation.Token);
         if (await Task.WhenAny(copying, interrupted.Task) != copying)
         {
-            await round.CancelAsync();
+            await roundCancellation.CancelAsync();
         }
 
         try
@@ -141,7 +141,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         }
         catch (Exception e) when (!stopping.IsCancellationRequested)
         {
-            if (!round.IsCancellationRequested)
+            if (!roundCancellation.IsCancellationRequested)
             {
                 var reason = link.Settings.Hide(e.Message);
                 if (_last.Error is null)

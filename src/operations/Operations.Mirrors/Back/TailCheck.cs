@@ -3,18 +3,19 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
-/// Reads what the source has beyond a <see cref="SourceTail"/>, and accepts it only if it is the replay of our log.
+/// Reads the source's batches after a <see cref="SourceTail"/>, and verifies that they are a replay of the local log.
 /// </summary>
 internal sealed class TailCheck(
     SourceTail tail, PartitionLink source, LocalLogReader own, SourceTransactions transactions)
 {
     /// <summary>
-    /// Compares the last markers before the cutover: a forced one may have aborted a transaction that the source has
-    /// continued.
+    /// Verifies that the abort markers just before the cutover offset also exist in the source. A forced cutover may
+    /// have aborted a transaction that the source continued.
     /// </summary>
     /// <param name="first">The lowest offset that both clusters still have.</param>
     /// <param name="isForced">
-    /// Whether the markers may be our own. An offset that the source has compacted away may then have held anything.
+    /// Whether the cutover was forced, and so may have written the markers itself. An offset that the source has
+    /// compacted away then counts as a mismatch, because its content is unknown.
     /// </param>
     /// <exception cref="MirrorRejectedException">The logs differ.</exception>
     public static async Task CompareEndsAsync(
@@ -60,7 +61,7 @@ internal sealed class TailCheck(
     }
 
     /// <summary>Moves the tail to the source's high watermark.</summary>
-    /// <param name="wait">How long to wait for a first batch. With a wait, one response is read.</param>
+    /// <param name="wait">How long to wait for the first batch. If nonzero, only one fetch is made.</param>
     /// <exception cref="MirrorRejectedException">
     /// The source has something that is not our replay. The tail stays before it.
     /// </exception>
@@ -95,57 +96,59 @@ internal sealed class TailCheck(
             return;
         }
 
-        // A batch without records is what the source's compaction has left. If it still names a producer, that tells
-        // whose it was.
+        // Compaction in the source leaves empty batches. An empty data batch that still has a producer id can be
+        // verified below; any other empty batch cannot.
         if (header.RecordCount == 0 && (header.IsControl || !header.HasProducerId))
         {
             tail.Pass(header);
             return;
         }
 
-        // Where no batch follows below our end, the records are gone here.
+        // Replayed non-transactional batches were accepted above, so any other one comes from a foreign writer.
         if (!header.IsTransactional)
         {
             throw CreateForeignWriterError();
         }
 
+        // A missing local batch is acceptable only below the local end offset, where records may have been removed.
         var next = await own.ReadBatchFromAsync(header.BaseOffset, cancellation);
         if (next is null && header.LastOffset >= own.StableEnd)
         {
             throw CreateForeignWriterError();
         }
 
-        var ours = next?.Header.BaseOffset <= header.LastOffset ? next : null;
+        var localBatch = next?.Header.BaseOffset <= header.LastOffset ? next : null;
         if (header.IsControl)
         {
-            CheckMarker(batch, ours);
+            CheckMarker(batch, localBatch);
             tail.Add(header);
             return;
         }
 
-        // A transactional id gets a new producer id when its epochs are used up, so the batches of a former one are
-        // known by their content.
+        // A transactional id gets a new producer id when its epochs are exhausted. Batches with the former producer id
+        // match no slot, so they are recognized by their offsets and timestamp.
         var slot = await transactions.SlotOfAsync(header.ProducerId, cancellation);
-        var isOtherKindHere = ours is { Header.IsTransactional: false } or { Header.IsControl: true };
-        var isUnknownProducer = slot is null && !HasSameOffsetsAndTimestamp(header, ours?.Header);
+        var isOtherKindHere = localBatch is { Header.IsTransactional: false } or { Header.IsControl: true };
+        var isUnknownProducer = slot is null && !HasSameOffsetsAndTimestamp(header, localBatch?.Header);
         if (isOtherKindHere || isUnknownProducer)
         {
             throw CreateForeignWriterError();
         }
 
-        tail.Add(header, slot, ours?.Header.ProducerId);
+        tail.Add(header, slot, localBatch?.Header.ProducerId);
     }
 
-    private static bool HasSameOffsetsAndTimestamp(RecordBatchHeader batch, RecordBatchHeader? ours) =>
+    private static bool HasSameOffsetsAndTimestamp(RecordBatchHeader batch, RecordBatchHeader? localHeader) =>
         (batch.BaseOffset, batch.LastOffset, batch.MaxTimestamp)
-        == (ours?.BaseOffset, ours?.LastOffset, ours?.MaxTimestamp);
+        == (localHeader?.BaseOffset, localHeader?.LastOffset, localHeader?.MaxTimestamp);
 
-    private void CheckMarker(StoredBatch marker, StoredBatch? ours)
+    private void CheckMarker(StoredBatch marker, StoredBatch? localBatch)
     {
         if (tail.OpenBy(marker.Header.ProducerId) is not { } open)
         {
-            // It ends nothing, and only takes an offset: one that has no record here, and ends nothing here either.
-            if (ours is { Header: var header } && (!header.IsControl || tail.WriterOf(header.ProducerId) is not null))
+            // The marker ends no open transaction, so it only fills an offset. That is valid unless the local log has
+            // a record at this offset, or a marker that ends an open transaction.
+            if (localBatch is { Header: var header } && (!header.IsControl || tail.WriterOf(header.ProducerId) is not null))
             {
                 throw CreateDivergenceError(
                     tail,
@@ -157,7 +160,7 @@ internal sealed class TailCheck(
             return;
         }
 
-        if (!IsReplayedMarker(marker, ours, open))
+        if (!IsReplayedMarker(marker, localBatch, open))
         {
             throw CreateDivergenceError(
                 tail,
@@ -168,9 +171,9 @@ internal sealed class TailCheck(
         }
     }
 
-    private static bool IsReplayedMarker(StoredBatch marker, StoredBatch? ours, SourceTail.OpenTransaction open)
+    private static bool IsReplayedMarker(StoredBatch marker, StoredBatch? localBatch, SourceTail.OpenTransaction open)
     {
-        if (ours is not { } batch)
+        if (localBatch is not { } batch)
         {
             return marker.Outcome == ControlRecordType.Commit || open.OwnProducer is null;
         }

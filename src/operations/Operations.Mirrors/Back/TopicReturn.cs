@@ -6,8 +6,8 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Back;
 
 /// <summary>
-/// The failback of one topic since its cutover: watches whether it is open, and lets the records flow once that is
-/// asked for.
+/// Runs the failback of one topic after its cutover. Until failback is requested, it only checks that failback is still
+/// possible. After the request, it replays the local records to the source.
 /// </summary>
 internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 {
@@ -24,39 +24,39 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private long? _checkpointAt;
     private long? _failingSince;
 
-    /// <summary>Whether all partitions were found fit to flow. Until then, none writes.</summary>
+    /// <summary>Whether all partitions passed the failback checks. No partition is replayed before that.</summary>
     private bool _isCleared;
 
-    /// <summary>What the last round has found.</summary>
+    /// <summary>The status message from the last run.</summary>
     public MirrorNote? Note { get; private set; }
 
-    /// <summary>Whether the last round has moved records, and more wait.</summary>
+    /// <summary>Whether the last run made progress and left records pending.</summary>
     public bool IsBusy { get; private set; }
 
     public bool IsDue(MirrorTopic topic) =>
         topic.Epoch != _pause.Epoch || time.GetElapsedTime(_pause.Since) >= _pause.Length;
 
-    /// <param name="finalEnds">Our ends by partition, if writers are shut out and no transaction is open.</param>
+    /// <param name="finalEnds">The local end offsets; null until writes are blocked and no transaction is open.</param>
     /// <returns>Whether the source has all records up to those ends.</returns>
     public async Task<bool> RunAsync(
         MirrorTopic topic, FailbackRound round, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
     {
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         var isRequested = topic.State != MirrorState.Switched;
         IsBusy = false;
-        _pause = (topic.Epoch, began, isRequested ? TimeSpan.Zero : WatchInterval);
+        _pause = (topic.Epoch, startedAt, isRequested ? TimeSpan.Zero : WatchInterval);
         try
         {
-            var obstacles = new FailbackBlockers(topic, round);
-            ThrowIfBlocked(obstacles.OfTopic);
+            var blockers = new FailbackBlockers(topic, round);
+            ThrowIfBlocked(blockers.OfTopic);
             AddPartitions(topic, round);
             if (isRequested)
             {
-                Note = await ReplayToSourceAsync(topic, round, obstacles, finalEnds, cancellation);
+                Note = await ReplayToSourceAsync(topic, round, blockers, finalEnds, cancellation);
             }
             else
             {
-                Note = await CheckFailbackPossibleAsync(topic, round, obstacles, cancellation);
+                Note = await CheckFailbackPossibleAsync(topic, round, blockers, cancellation);
             }
 
             _failingSince = null;
@@ -70,9 +70,9 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
         catch (Exception e) when (IsPermanent(e))
         {
-            // A survey reads all that waits, and must not run all the time.
+            // Validation may scan all pending records, so back off for ten times the duration of this attempt.
             _isCleared = false;
-            _pause = (topic.Epoch, began, WatchInterval + (10 * time.GetElapsedTime(began)));
+            _pause = (topic.Epoch, startedAt, WatchInterval + (10 * time.GetElapsedTime(startedAt)));
             Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isRequested);
             if (finalEnds is not null)
             {
@@ -85,7 +85,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             var isWarning = false;
             if (isRequested)
             {
-                _failingSince ??= began;
+                _failingSince ??= startedAt;
                 isWarning = time.GetElapsedTime(_failingSince.Value) > Timeout;
             }
 
@@ -100,7 +100,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         return false;
     }
 
-    /// <summary>By partition, the offset up to which a supervisor has last stored that both logs agree.</summary>
+    /// <summary>Reads the stored checkpoints: for each partition, the offset up to which both logs match.</summary>
     public static List<long> CheckpointsOf(MirrorTopic topic)
     {
         List<long> checkpoints = [];
@@ -112,7 +112,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         return checkpoints;
     }
 
-    /// <summary>Whether only an operator can remove the cause, if anybody can.</summary>
+    /// <summary>Whether retrying cannot help, because the error needs an operator or cannot be fixed at all.</summary>
     private static bool IsPermanent(Exception error) =>
         error is MirrorRejectedException or NotSupportedException or ClientException
         {
@@ -134,7 +134,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private static string GetCheckpointMarkName(int chunk) => $"back.{chunk}";
 
     private async Task<MirrorNote?> CheckFailbackPossibleAsync(
-        MirrorTopic topic, FailbackRound round, FailbackBlockers obstacles, CancellationToken cancellation)
+        MirrorTopic topic, FailbackRound round, FailbackBlockers blockers, CancellationToken cancellation)
     {
         _isCleared = false;
         try
@@ -149,18 +149,18 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
                 IsWarning: true);
         }
 
-        _partitions.ForEach(partition => ThrowIfBlocked(obstacles.CheckRetention(partition.Name, partition.Next)));
+        _partitions.ForEach(partition => ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.Next)));
         if (CountPendingRecords(round) == 0)
         {
             return null;
         }
 
-        if (obstacles.OfTimestamps is { } timestampError)
+        if (blockers.OfTimestamps is { } timestampError)
         {
             return new MirrorNote(topic.Name, $"Records cannot flow back. {timestampError}");
         }
 
-        return obstacles.PredictBlockers();
+        return blockers.PredictBlockers();
 
         Task CheckPartitionAsync(PartitionReturn partition, int lane)
         {
@@ -176,7 +176,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private async Task<MirrorNote> ReplayToSourceAsync(
         MirrorTopic topic,
         FailbackRound round,
-        FailbackBlockers obstacles,
+        FailbackBlockers blockers,
         IReadOnlyList<long>? finalEnds,
         CancellationToken cancellation)
     {
@@ -194,13 +194,13 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             await round.Source.Admin.CreatePartitionsAsync(topic.Name, _partitions.Count, cancellation);
         }
 
-        await ForEachPartitionAsync(round, FlowAsync, cancellation);
+        await ForEachPartitionAsync(round, CheckAndReplayAsync, cancellation);
         await SaveCheckpointAsync(topic, round.Context, cancellation);
-        var waiting = CountPendingRecords(round);
-        IsBusy = waiting > 0 && _partitions.Sum(partition => partition.Next) > before;
-        return new MirrorNote(topic.Name, (waiting, topic.State) switch
+        var pendingRecords = CountPendingRecords(round);
+        IsBusy = pendingRecords > 0 && _partitions.Sum(partition => partition.Next) > before;
+        return new MirrorNote(topic.Name, (pendingRecords, topic.State) switch
         {
-            ( > 0, _) => $"Records flow back. The source is {waiting} behind.",
+            ( > 0, _) => $"Records flow back. The source is {pendingRecords} behind.",
             (_, MirrorState.Returning) =>
                 $"The source is in sync. To finish the failback: milena mirror back {round.Context.Name} {topic.Name} --finish",
             _ => "The source is in sync. The topic follows it again when all leaders here have stopped, and all transactions have ended.",
@@ -211,30 +211,30 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             var index = partition.Name.Partition;
             long? finalEnd = index < finalEnds?.Count ? finalEnds[index] : null;
             await partition.CheckAsync(round, lane, finalEnd, cancellation);
-            ThrowIfBlocked(obstacles.CheckRetention(partition.Name, partition.Next));
+            ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.Next));
             if (partition.Next < round.Own.GetEndOffset(partition.Name))
             {
-                ThrowIfBlocked(obstacles.OfTimestamps);
+                ThrowIfBlocked(blockers.OfTimestamps);
             }
         }
 
         async Task CheckAndSurveyAsync(PartitionReturn partition, int lane)
         {
             await CheckAsync(partition, lane);
-            if (obstacles.NeedsSurvey)
+            if (blockers.NeedsSurvey)
             {
                 var survey = await partition.SurveyAsync(round, lane, cancellation);
-                ThrowIfBlocked(obstacles.CheckSurvey(partition.Name, survey));
+                ThrowIfBlocked(blockers.CheckSurvey(partition.Name, survey));
             }
         }
 
-        async Task FlowAsync(PartitionReturn partition, int lane)
+        async Task CheckAndReplayAsync(PartitionReturn partition, int lane)
         {
-            // A partition that the source has just got takes its turn in the next round.
+            // Skip a partition that was just created in the source. The next round's snapshot will include it.
             if (partition.Name.Partition < round.Source.GetPartitionCount(topic.Name))
             {
                 await CheckAsync(partition, lane);
-                await partition.FlowAsync(round, lane, obstacles, cancellation);
+                await partition.FlowAsync(round, lane, blockers, cancellation);
             }
         }
     }
@@ -242,7 +242,10 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private long CountPendingRecords(FailbackRound round) =>
         _partitions.Sum(partition => Math.Max(0, round.Own.GetEndOffset(partition.Name) - partition.Next));
 
-    /// <summary>Lets all partitions work to the end, in a new order each time, and throws the worst error.</summary>
+    /// <summary>
+    /// Runs the work for all partitions in random order and waits for all. Permanent errors are thrown in preference to
+    /// transient ones.
+    /// </summary>
     private async Task ForEachPartitionAsync(
         FailbackRound round, Func<PartitionReturn, int, Task> work, CancellationToken cancellation)
     {
@@ -265,7 +268,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         var checkpoints = CheckpointsOf(topic);
         for (var index = _partitions.Count; index < round.Own.GetPartitionCount(topic.Name); index++)
         {
-            // A checkpoint from before the last cutover is below its offset, and so has no effect.
+            // A checkpoint left from an earlier cutover is below the current cutover offset, so it has no effect.
             _partitions.Add(new PartitionReturn(
                 new TopicPartition(topic.Name, index),
                 topic.SwitchOffsets.ElementAtOrDefault(index),
@@ -275,7 +278,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
     }
 
-    /// <summary>Saves the next supervisor from reading all that has flowed back since the cutover.</summary>
+    /// <summary>Stores the progress, so that the next supervisor need not verify everything since the cutover.</summary>
     private async Task SaveCheckpointAsync(MirrorTopic topic, MirrorContext context, CancellationToken cancellation)
     {
         if (_checkpointAt is { } last && time.GetElapsedTime(last) < CheckpointInterval)

@@ -8,7 +8,7 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>
-/// Guesses which topics a group's application writes its results to. Kafka's protocol does not tell. No I/O.
+/// Guesses which topics a consumer group's application writes to, because the Kafka protocol does not expose this.
 /// </summary>
 internal static partial class GroupOutputs
 {
@@ -16,7 +16,7 @@ internal static partial class GroupOutputs
     public const string SqlPrefix = "_confluent-ksql-";
 
     /// <param name="offsets">The group's offsets at the source.</param>
-    /// <returns>Whether missing records may be results of the group; null if it writes none.</returns>
+    /// <returns>A predicate for missing records that may be the group's output; null if the group only reads.</returns>
     public static Func<MissingRecords, bool>? Of(
         MirrorSettings settings, LocalGroup here, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
     {
@@ -57,15 +57,15 @@ internal static partial class GroupOutputs
     }
 
     /// <summary>
-    /// Whether a topic carries records from one subtopology of the group to another, as those of a foreign-key join do
-    /// too.
+    /// Whether a topic carries records between the group's subtopologies: a repartition topic, or a subscription topic
+    /// of a foreign-key join.
     /// </summary>
     public static bool IsRepartition(string group, string topic) =>
         topic.StartsWith($"{group}-", StringComparison.Ordinal) && RepartitionSuffix().IsMatch(topic);
 
     /// <summary>
-    /// Kafka Streams commits, in Base64, a version of 1 or 2 and the partition's time in 8 bytes. Milena's library
-    /// begins with the task's time.
+    /// Whether offset metadata comes from a stream processor. Kafka Streams commits Base64 of a version byte (1 or 2)
+    /// and an 8-byte partition time. Milena's library commits text that starts with <c>time=</c> and the task time.
     /// </summary>
     private static bool IsStreamsMetadata(string metadata) =>
         TaskTime().IsMatch(metadata) || IsKafkaStreamsMetadata(metadata);

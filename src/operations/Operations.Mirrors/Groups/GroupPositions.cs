@@ -8,11 +8,12 @@ using Offsets = System.Collections.Generic.IReadOnlyDictionary<Milena.Model.Topi
 namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>
-/// Holds the offsets of groups back, from pass to pass, until their results have arrived. Not thread-safe.
+/// Delays copying a group's offsets until the output that the group produced before committing them has been mirrored.
+/// Offsets are "held back" until then, and "released" afterwards. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// A new instance knows no released offsets. Those that are stored here were released by an earlier one, and stay
-/// meanwhile.
+/// A new instance starts without released offsets. The offsets stored in the local cluster were released by an earlier
+/// instance, and remain in effect until newer ones are released.
 /// </remarks>
 internal sealed class GroupPositions
 {
@@ -20,7 +21,7 @@ internal sealed class GroupPositions
 
     /// <summary>Takes note of the source's offsets. Call it between reading and writing them.</summary>
     /// <param name="outputs">The topics that the groups write to; null if they are not known.</param>
-    /// <param name="onlyLost">Takes results that are still on their way as arrived.</param>
+    /// <param name="onlyLost">True to hold offsets back only for lost output, not for output still in transit.</param>
     /// <returns>For each group that is held back, its released offsets.</returns>
     public async Task<Dictionary<string, Offsets>> HoldAsync(
         MirrorContext context,
@@ -57,7 +58,7 @@ internal sealed class GroupPositions
             backlog ??= await Backlog.ReadAsync(
                 context, onlyLost ? detachedTopics.ConvertAll(topic => topic.Name) : outputs, cancellation);
 
-            // A group that goes on at the source after a topic has left it does not write to that topic.
+            // A group that keeps running in the source after a topic's cutover cannot be a writer of that topic.
             var continuesAtSource = outputs is null && !offsets.Keys.Any(partition => forced.Contains(partition.Topic))
                 && offsets.Any(
                     offset => offset.Value.Offset != group.Offsets.GetValueOrDefault(offset.Key)?.SourceOffset);
@@ -111,7 +112,7 @@ internal sealed class GroupPositions
                 offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata));
     }
 
-    /// <summary>What a group waits for, as a sentence; null for nothing.</summary>
+    /// <summary>Describes the output records that a group's offsets wait for; null if none are held back.</summary>
     public (string Text, bool IsLost)? Describe(string group)
     {
         if (_groups.GetValueOrDefault(group) is not { Positions.IsPending: true } tracked)
@@ -146,11 +147,11 @@ internal sealed class GroupPositions
                     topic => Enumerable.Range(0, following[topic].PartitionCount)
                         .Select(index => new TopicPartition(topic, index)))
                 .ToList());
-        var all = repartitions.Values.SelectMany(partitions => partitions).ToHashSet();
+        var allRepartitions = repartitions.Values.SelectMany(partitions => partitions).ToHashSet();
         var awaited = groups.SelectMany(group => group.Positions.Awaited).ToHashSet();
-        var arrived = await Backlog.ReadArrivedAsync(context, awaited.Concat(all), cancellation);
+        var arrived = await Backlog.ReadArrivedAsync(context, awaited.Concat(allRepartitions), cancellation);
         var compacted = await CompactionGaps.FindAsync(context, arrived, cancellation);
-        var starts = await PartitionOffsets.FindAsync(context.Own, all, OffsetSpec.Earliest, cancellation);
+        var starts = await PartitionOffsets.FindAsync(context.Own, allRepartitions, OffsetSpec.Earliest, cancellation);
         foreach (var group in groups)
         {
             group.Positions.Postpone(compacted);
@@ -160,8 +161,8 @@ internal sealed class GroupPositions
     }
 
     /// <summary>
-    /// Leaves out the released offsets that would take one away from a consumer that is starting here:
-    /// <see cref="OffsetRefresh"/> has just written it, and the consumer has yet to read it.
+    /// Returns the released offsets, except those that would rewind a consumer that is just starting locally.
+    /// <see cref="OffsetRefresh"/> has written a newer offset for that consumer, which has not fetched it yet.
     /// </summary>
     private static Offsets GetWritableOffsets(LocalGroup group, TrackedGroup tracked)
     {

@@ -13,27 +13,27 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var own = await context.Own.Admin.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation)
+        var localGroups = await context.Own.Admin.ListConfigResourcesAsync([ConfigResourceType.Group], cancellation)
             .ConfigureAwait(false);
-        var groups = (await ListSourceGroupsAsync(context.Source.Admin, cancellation).ConfigureAwait(false)).Union(own)
+        var groups = (await ListSourceGroupsAsync(context.Source.Admin, cancellation).ConfigureAwait(false)).Union(localGroups)
             .Where(group => context.Settings.TakesGroup(group.Name));
         var source = new Dictionary<(string Group, string Name), string>();
-        var here = new Dictionary<(string Group, string Name), string>();
+        var local = new Dictionary<(string Group, string Name), string>();
         var errors = new List<ClientException>();
         foreach (var chunk in groups.Chunk(OffsetTransfer.GroupsAtOnce))
         {
             var sourceConfigs = await context.Source.Admin.DescribeConfigsAsync(chunk, cancellation: cancellation)
                 .ConfigureAwait(false);
             var localConfigs = await context.Own.Admin.DescribeConfigsAsync(
-                sourceConfigs.Succeeded.Intersect(own), cancellation: cancellation).ConfigureAwait(false);
+                sourceConfigs.Succeeded.Intersect(localGroups), cancellation: cancellation).ConfigureAwait(false);
             localConfigs.ThrowIfFailed();
             errors.AddRange(sourceConfigs.Errors.Values);
             CollectGroupSettings(sourceConfigs, source);
-            CollectGroupSettings(localConfigs, here);
+            CollectGroupSettings(localConfigs, local);
         }
 
         var ledger = new Ledger<(string Group, string Name)>(
-            context, "group", key => [key.Group, key.Name], source, here, errors.Count == 0);
+            context, "group", key => [key.Group, key.Name], source, local, isComplete: errors.Count == 0);
         var rejected = await ledger.ApplyAsync(
             ledger.Changes,
             change => context.Own.Admin.AlterConfigsAsync(
@@ -45,7 +45,7 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
                 ],
                 cancellation),
             cancellation).ConfigureAwait(false);
-        // Brokers before Kafka 4.0 know no settings of groups.
+        // Brokers before Kafka 4.0 do not support group settings.
         errors.RemoveAll(error => error.Code is ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion);
         return
         [

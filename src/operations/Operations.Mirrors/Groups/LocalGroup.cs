@@ -5,12 +5,13 @@ namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>A group in this cluster.</summary>
 /// <param name="Offsets">
-/// Those of <paramref name="Stored"/>; for a share group its start offsets, with what was noted about them.
+/// For a consumer group, the offsets in <paramref name="Stored"/>. For a share group, its start offsets combined with
+/// the mirror's tracking data from <paramref name="Stored"/>.
 /// </param>
 internal sealed record LocalGroup(
     string Id, bool IsShare, MirroredGroup Stored, IReadOnlyDictionary<TopicPartition, MirroredOffset> Offsets)
 {
-    /// <summary>Whether the id belongs to a group here that cannot take the source's offsets.</summary>
+    /// <summary>Whether the local group is a share group and the source's group is not, or vice versa.</summary>
     public bool IsOfOtherKind => Stored.Type.Length > 0 && IsShare != (Stored.Type == OffsetTransfer.ShareType);
 
     /// <param name="errors">Gets the errors of the groups that cannot be read. They are left out.</param>

@@ -10,18 +10,18 @@ internal enum OffsetDecision
     /// <summary>The source's offset replaces the one here.</summary>
     Take,
 
-    /// <summary>The offset here stays, and the source's is noted with it.</summary>
+    /// <summary>The local offset is kept, and only its recorded source offset is updated.</summary>
     Note,
 }
 
-/// <summary>Decides which of a group's two offsets in a partition holds. No I/O.</summary>
+/// <summary>Chooses between a group's local offset and its source offset in a partition. Performs no I/O.</summary>
 /// <remarks>
-/// The larger offset cannot simply win, because resets on either side go backwards. So each offset here carries the
-/// source's as it was last read, which shows the side that has moved since.
+/// The larger offset cannot simply win, because a reset in either cluster moves an offset backwards. Instead, each
+/// local offset records the last seen source offset, which reveals in which cluster the group has moved since.
 /// </remarks>
 internal static class OffsetChoice
 {
-    /// <summary>Whether a client of this cluster has put the offset somewhere else than the source has it.</summary>
+    /// <summary>Whether a local client has committed a position that differs from the source's.</summary>
     /// <param name="limit">The offset up to which both clusters have the same records.</param>
     public static bool HasMovedHere(MirroredOffset here, long limit) =>
         !here.IsCopied && (here.Offset != here.SourceOffset || here.Offset > limit);

@@ -4,11 +4,12 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>Copies the offsets of all chosen groups in rounds, so that they are here when the source is lost.</summary>
+/// <summary>Periodically copies the offsets of the selected groups, so that they survive a loss of the source.</summary>
 internal sealed class OffsetCopier : IMirrorCopier
 {
     /// <summary>
-    /// How long the status names a group after it has committed on both sides. Groups do not commit in every round.
+    /// How long to keep warning about a group that committed in both clusters. The warning must outlast one copy pass
+    /// (round), because groups do not commit during every round.
     /// </summary>
     private static readonly TimeSpan WarningRetention = TimeSpan.FromMinutes(2);
 
@@ -24,14 +25,14 @@ internal sealed class OffsetCopier : IMirrorCopier
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        // The final round alone knows where the topics of a forced cutover end.
+        // Skip topics in a forced cutover. Their end offsets are known only in FinishAsync.
         var topics = context.Topics.Where(topic => !topic.IsBeingForced()).ToList();
         if (topics.Count == 0)
         {
             return [];
         }
 
-        var returned =
+        var failbackNotes =
             await OffsetReturn.RunAsync(context, topics.FindAll(topic => topic.FlowsBack()), _returning, cancellation);
         var transfer = new OffsetTransfer(context, topics);
         var readOnBothSides = new HashSet<(string Group, string Topic)>();
@@ -65,7 +66,7 @@ internal sealed class OffsetCopier : IMirrorCopier
                 error => new MirrorNote(OffsetTransfer.SubjectOf(error.Key), error.Value.Message, IsWarning: true)),
             .. transfer.Notes,
             .. pending,
-            .. returned,
+            .. failbackNotes,
             .. DescribeUnmatchedGroups(context, listed),
         ];
     }
@@ -77,11 +78,11 @@ internal sealed class OffsetCopier : IMirrorCopier
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
         (await OffsetCut.RunAsync(context, topics, _positions, cancellation)).ThrowIfIncomplete();
 
-    /// <remarks>Covers the other topics too, because offsets in them may have waited for results in these.</remarks>
+    /// <remarks>Also copies offsets in other topics, which may have waited for output in the cut-over topics.</remarks>
     public async Task FinishAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
-        // This comes first, because it needs no source.
+        // Correct the local offsets first, because that works even if the source is unreachable.
         var transfer = await OffsetCut.RunAsync(context, topics, topics[0].IsForced ? _positions : null, cancellation);
         foreach (var (chunk, areShare) in await ListAsync(context, context.Source, cancellation))
         {
@@ -96,9 +97,9 @@ internal sealed class OffsetCopier : IMirrorCopier
 
         transfer.ThrowIfFailed();
 
-        async Task<List<string>> CopyFinalAsync(List<LocalGroup> here, bool areShare)
+        async Task<List<string>> CopyFinalAsync(List<LocalGroup> localGroups, bool areShare)
         {
-            var source = await transfer.ReadSourceAsync(here.Select(group => group.Id), areShare, cancellation)
+            var source = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false);
             var ids = await transfer.SourceIdsAsync(cancellation).ConfigureAwait(false);
             var partitions = ListPartitions(topics.Where(topic => ids.ContainsKey(topic.Name)));
@@ -108,12 +109,12 @@ internal sealed class OffsetCopier : IMirrorCopier
                     group => ReadStableOffsetsAsync(context, group.Key, group.Value, partitions, ids, cancellation));
             await Task.WhenAll(stableReads).ConfigureAwait(false);
 
-            // In a planned cutover the source lives, so results in other topics will arrive. No later round may come to
-            // release the offsets of the groups that move with it. All other groups stay at the source, which may be
-            // lost before their results arrive.
+            // In a planned cutover the source is alive, so output in other topics will still arrive. Release the offsets
+            // of groups that read a cut-over topic now, because there may be no later round. Other groups remain held
+            // back: they stay in the source, which could be lost before their output arrives.
             var planned = topics.Where(topic => !topic.IsForced).Select(topic => topic.Name).ToHashSet();
             var groupsToRetry = new List<string>();
-            foreach (var part in here.GroupBy(
+            foreach (var part in localGroups.GroupBy(
                 group => source.GetValueOrDefault(group.Id)?.Keys.Any(read => planned.Contains(read.Topic)) == true))
             {
                 var heldBack =
@@ -126,14 +127,14 @@ internal sealed class OffsetCopier : IMirrorCopier
         }
     }
 
-    /// <summary>The chosen groups of a cluster, in portions of one kind.</summary>
+    /// <summary>Lists a cluster's selected groups, in chunks of only share groups or only consumer groups.</summary>
     internal static async Task<IEnumerable<(GroupListing[] Groups, bool AreShare)>> ListAsync(
         MirrorContext context, MilenaClient cluster, CancellationToken cancellation) =>
         SelectMirroredGroups(
             context, await cluster.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false));
 
     /// <summary>
-    /// Whether the offsets of a group are copied by its name. Those of SQL queries come with their statements.
+    /// Whether this copier handles a group. The offsets of SQL queries are copied with their statements instead.
     /// </summary>
     internal static bool Copies(MirrorSettings settings, string group) => settings.TakesGroup(group)
         && !(settings.SqlServiceId is { } service
@@ -148,7 +149,7 @@ internal sealed class OffsetCopier : IMirrorCopier
         IReadOnlyDictionary<string, Guid> topicIds,
         CancellationToken cancellation)
     {
-        // Each partition has to be stable once: those of a busy group never are all at the same moment.
+        // Accept each partition as soon as it is stable. A busy group's partitions are never all stable at once.
         var unstable = partitions.ToHashSet();
         while (true)
         {
@@ -172,8 +173,8 @@ internal sealed class OffsetCopier : IMirrorCopier
     /// <summary>Whether the mirror still sets an offset of a group, and that offset is not the source's.</summary>
     private static bool HasPendingOffset(LocalGroup group, Dictionary<TopicPartition, CommittedOffset> source) =>
         source.Any(
-            there => !group.Offsets.TryGetValue(there.Key, out var here)
-                || (here.IsCopied && here.Offset != there.Value.Offset));
+            sourceOffset => !group.Offsets.TryGetValue(sourceOffset.Key, out var localOffset)
+                || (localOffset.IsCopied && localOffset.Offset != sourceOffset.Value.Offset));
 
     private MirrorNote CreatePendingNote(LocalGroup group)
     {
@@ -187,7 +188,8 @@ internal sealed class OffsetCopier : IMirrorCopier
     }
 
     /// <summary>
-    /// Without this note, a mistyped pattern shows only when a consumer has moved and finds no offsets.
+    /// Reports the groups that match no pattern. Otherwise a mistyped pattern would go unnoticed until a consumer
+    /// moves and finds no offsets.
     /// </summary>
     private static MirrorNote[] DescribeUnmatchedGroups(MirrorContext context, IEnumerable<GroupListing> listed)
     {
@@ -216,11 +218,11 @@ internal sealed class OffsetCopier : IMirrorCopier
             topic => Enumerable.Range(0, topic.PartitionCount)
                 .Select(partition => new TopicPartition(topic.Name, partition)));
 
-    /// <summary>Members on both sides are in order as long as they read different topics.</summary>
+    /// <summary>Finds topics that a group consumes in both clusters. Consuming different topics in each is fine.</summary>
     private static async Task<IEnumerable<(string Group, string Topic)>> FindReadOnBothSidesAsync(
-        MirrorContext context, GroupListing[] listed, List<LocalGroup> here, CancellationToken cancellation)
+        MirrorContext context, GroupListing[] listed, List<LocalGroup> localGroups, CancellationToken cancellation)
     {
-        var read = here.SelectMany(
+        var read = localGroups.SelectMany(
             group => group.Offsets.Where(offset => offset.Value.IsRead)
                 .Select(offset => (Group: group.Id, offset.Key.Topic)))
             .ToHashSet();

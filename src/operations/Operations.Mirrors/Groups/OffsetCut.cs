@@ -6,14 +6,15 @@ using Milena.Operations.Mirrors.Positions;
 namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>
-/// Corrects offsets without the source: those beyond the end of a cutover, and those that later partitions lack.
+/// Corrects local group offsets without contacting the source. Caps offsets that lie beyond a cutover's end offset, and
+/// adds missing offsets for partitions that were created later.
 /// </summary>
 internal static class OffsetCut
 {
-    /// <summary>The mark of a topic that has got partitions from the source: how many it had at first.</summary>
+    /// <summary>The metadata key for a topic's initial partition count, set when the source adds partitions.</summary>
     public const string FirstPartitionCount = "partitions.first";
 
-    /// <summary>Sets the offsets of all groups of this cluster as far as that needs no source.</summary>
+    /// <summary>Applies the corrections to all groups of the local cluster.</summary>
     /// <param name="sealedTopics">The topics of a cutover, with their final ends.</param>
     /// <param name="positions">The groups that are held back; null to leave them as they are.</param>
     public static async Task<OffsetTransfer> RunAsync(
@@ -29,7 +30,7 @@ internal static class OffsetCut
             await transfer.RepeatAsync(
                 chunk.Select(group => group.Id),
                 areShare,
-                here => ApplyAsync(context, transfer, here, cancellation),
+                localGroups => ApplyAsync(context, transfer, localGroups, cancellation),
                 cancellation);
         }
 
@@ -105,8 +106,8 @@ internal static class OffsetCut
     }
 
     /// <summary>
-    /// After the cutover, an offset beyond its end is wrong only if the mirror wrote it, and no records have flowed
-    /// back.
+    /// Whether an offset must be capped at the cutover's end offset. Once the cutover is complete, that applies only to
+    /// offsets copied by the mirror, and only before failback has started.
     /// </summary>
     private static bool IsBeyondEnd(OffsetTransfer transfer, TopicPartition partition, MirroredOffset offset)
     {

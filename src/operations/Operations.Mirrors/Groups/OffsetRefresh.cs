@@ -10,16 +10,16 @@ namespace Milena.Operations.Mirrors.Groups;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// A consumer that stopped on the source a moment ago has committed after the last round. While the source does not
-/// respond, consumers wait for <see cref="MirrorSettings.GroupsWait"/>, and then get the offsets that were copied last:
-/// a lost source must not stop them for good.
+/// A consumer that just left the source may have committed after the last periodic copy. If the source does not
+/// respond, consumers wait for up to <see cref="MirrorSettings.GroupsWait"/> and then get the last copied offsets, so
+/// that a lost source cannot block them forever.
 /// </remarks>
 public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
 {
-    /// <summary>The consumer's other requests wait behind this one, so it is asked to retry after this time.</summary>
+    /// <summary>After this time the consumer is told to retry, because the refresh blocks its other requests.</summary>
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(4);
 
-    /// <summary>After this time without a failure, a group waits again from the start.</summary>
+    /// <summary>After this time without a failure, a group's earlier failures no longer count toward its wait.</summary>
     private static readonly TimeSpan FailureRetention = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
@@ -109,7 +109,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         var (source, isStable) = isShare
             ? (await ReadSharesAsync().ConfigureAwait(false), true)
             : await ReadStableAsync().ConfigureAwait(false);
-        // While the source responds, results that are on their way will arrive.
+        // The source is reachable, so output still in transit will arrive. Hold offsets back only for lost output.
         var heldBack = await new GroupPositions()
             .HoldAsync(context, localGroups, source, outputs: null, onlyLost: true, cancellation);
         var groupsToRetry =
