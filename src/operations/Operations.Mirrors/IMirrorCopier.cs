@@ -3,7 +3,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Copies one kind of things from the source of a mirror, in rounds.</summary>
+/// <summary>Copies one kind of resource from a mirror's source, in periodic passes called rounds.</summary>
 /// <remarks>
 /// Each supervisor has its own instances, calls them one call at a time, and disposes those that are disposable. A
 /// supervisor may die at any moment, and two may overlap for a moment, so all work must be idempotent.
@@ -14,18 +14,18 @@ public interface IMirrorCopier
     string Kind { get; }
 
     /// <summary>
-    /// The pause between rounds. It is read after each. Zero begins the next at once, however long the last one took.
+    /// The pause between rounds, read after each round. Zero starts the next round at once, even after a slow round.
     /// </summary>
     TimeSpan Interval => TimeSpan.FromSeconds(5);
 
     bool IsWanted(MirrorSettings settings) => true;
 
     /// <summary>One round. An exception is shown in the mirror's status, and the next round follows as usual.</summary>
-    /// <returns>What does not come along, and why.</returns>
+    /// <returns>Notes that explain what was not copied, and why.</returns>
     Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation);
 
     /// <summary>
-    /// The part of a round that needs no source. It runs in place of a round while the source is away.
+    /// Does the work that is possible without the source. Runs instead of a round while the source is unavailable.
     /// </summary>
     Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) => Task.CompletedTask;
 
@@ -34,7 +34,7 @@ public interface IMirrorCopier
     /// once.
     /// </summary>
     /// <exception cref="MirrorRejectedException">
-    /// The cutover must not take place. A forced cutover only notes that.
+    /// The cutover must not proceed. A forced cutover records the error and proceeds anyway.
     /// </exception>
     Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
         CopyAsync(context, cancellation);
@@ -46,5 +46,5 @@ public interface IMirrorCopier
         Task.CompletedTask;
 }
 
-/// <summary>A cutover does not take place. The message says why, and what to do.</summary>
+/// <summary>Thrown when a mirror operation such as a cutover is rejected. The message gives cause and remedy.</summary>
 public sealed class MirrorRejectedException(string message) : InvalidOperationException(message);

@@ -4,24 +4,24 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>The cluster's metadata about mirrors, as the node has it on which this code runs.</summary>
+/// <summary>The local node's view of the cluster's mirror metadata.</summary>
 public interface IMirrorHost
 {
     /// <summary>
-    /// Completes at the next change of any mirror. Take it before reading, so that no change is missed.
+    /// Completes at the next change of any mirror. Get this task before reading the metadata, to miss no change.
     /// </summary>
     Task Changed { get; }
 
     /// <returns>Null if there is no such mirror.</returns>
     StoredMirror? Find(string name);
 
-    /// <summary>Has the controller decide, and waits until <see cref="Find"/> shows the result.</summary>
+    /// <summary>Sends a change to the controller, and waits until <see cref="Find"/> reflects it.</summary>
     /// <exception cref="ClientException">The controller refuses, or does not respond.</exception>
     Task ChangeAsync(AlterMirrorRequest request, CancellationToken cancellation);
 }
 
-/// <param name="Settings">With their secrets.</param>
-/// <param name="Topics">Without the progress of their partitions.</param>
+/// <param name="Settings">The mirror's settings, including secrets.</param>
+/// <param name="Topics">The mirrored topics, without per-partition progress.</param>
 /// <param name="Deleted">The mirrored topics that were deleted in this cluster.</param>
 public sealed record StoredMirror(
     string Name,

@@ -4,18 +4,18 @@ using Milena.Client;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>One value that has to change here.</summary>
-/// <param name="Value">The source's; null to remove it.</param>
+/// <summary>A change to apply to the local cluster.</summary>
+/// <param name="Value">The source's value; null to remove the local value.</param>
 internal readonly record struct LedgerChange<TKey>(TKey Key, string? Value);
 
 /// <summary>
-/// Compares named values of both clusters with what the mirror copied last. A value follows the source until somebody
-/// changes or removes it here, and one that was made here is never touched.
+/// A three-way comparison of source values, local values and the values that the mirror last copied. A value follows
+/// the source until it is changed or removed locally. Locally created values are never modified.
 /// </summary>
 /// <remarks>
-/// What was copied is kept as digests in the mirror's marks. A mark is written before its change, as <c>new/former</c>,
-/// and confirmed after it. So a supervisor that dies in between leaves no copy that looks made here, and no missing
-/// copy that looks removed here.
+/// A digest of each copied value is stored in a mark, a key-value entry in the mirror's metadata. Before a change, the
+/// mark is set to <c>new/former</c>; afterwards, to <c>new</c>. If the supervisor crashes in between, both digests
+/// match, so the state is not mistaken for a local edit or deletion.
 /// </remarks>
 internal sealed class Ledger<TKey>
     where TKey : notnull
@@ -29,9 +29,10 @@ internal sealed class Ledger<TKey>
     private readonly Dictionary<string, string> _marks;
     private readonly Dictionary<string, string?> _settled = [];
 
-    /// <param name="kind">Tells these marks from those of other values.</param>
-    /// <param name="partsOf">The texts that identify a value.</param>
-    /// <param name="isComplete">False if some values could not be read: their marks have to stay.</param>
+    /// <param name="kind">The prefix of this ledger's mark names.</param>
+    /// <param name="partsOf">Returns the strings that together identify a key.</param>
+    /// <param name="here">The values in the local cluster.</param>
+    /// <param name="isComplete">False if some values could not be read. Marks of unseen keys are then kept.</param>
     public Ledger(
         MirrorContext context, string kind, Func<TKey, string?[]> partsOf, IReadOnlyDictionary<TKey, string> source,
         IReadOnlyDictionary<TKey, string> here, bool isComplete = true)
@@ -67,8 +68,10 @@ internal sealed class Ledger<TKey>
     /// <summary>Values here that the mirror has not put there.</summary>
     public HashSet<TKey> MadeHere { get; } = [];
 
-    /// <summary>Makes some of <see cref="Changes"/>, one by one. Call it also without any.</summary>
-    /// <returns>Those that this cluster refuses.</returns>
+    /// <summary>
+    /// Applies a subset of <see cref="Changes"/>. Call it even with no changes, because it also updates stale marks.
+    /// </summary>
+    /// <returns>The changes that the local cluster rejected.</returns>
     public async Task<List<(TKey Key, ClientException Error)>> ApplyAsync(
         IReadOnlyList<LedgerChange<TKey>> changes, Func<LedgerChange<TKey>, Task> apply, CancellationToken cancellation)
     {
@@ -114,19 +117,20 @@ internal sealed class Ledger<TKey>
         return Convert.ToHexStringLower(hash.AsSpan(0, DigestBytes));
     }
 
-    private void CompareValue(TKey key, string? source, string? here)
+    private void CompareValue(TKey key, string? source, string? local)
     {
         var name = _getMarkName(key);
-        var localDigest = ComputeDigest(here);
-        var mark = _marks.GetValueOrDefault(name, Absent).Split('/');
-        if (mark.Length > 1 && mark[0] == localDigest)
+        var localDigest = ComputeDigest(local);
+        var copiedDigests = _marks.GetValueOrDefault(name, Absent).Split('/');
+        if (copiedDigests.Length > 1 && copiedDigests[0] == localDigest)
         {
-            _settled[name] = here is null ? null : localDigest;
+            // An earlier change was applied but not confirmed.
+            _settled[name] = local is null ? null : localDigest;
         }
 
-        if (mark.Contains(localDigest))
+        if (copiedDigests.Contains(localDigest))
         {
-            if (source != here)
+            if (source != local)
             {
                 Changes.Add(new(key, source));
             }
@@ -134,7 +138,7 @@ internal sealed class Ledger<TKey>
             return;
         }
 
-        if (here is not null)
+        if (local is not null)
         {
             MadeHere.Add(key);
         }
@@ -143,7 +147,7 @@ internal sealed class Ledger<TKey>
         {
             _settled[name] = null;
         }
-        else if (source != here)
+        else if (source != local)
         {
             Differences.Add(key);
         }

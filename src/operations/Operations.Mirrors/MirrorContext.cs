@@ -18,17 +18,18 @@ public sealed class MirrorContext
 
     public string Name => Stored.Name;
 
-    /// <summary>With their secrets.</summary>
+    /// <summary>The mirror's settings, including secrets.</summary>
     public MirrorSettings Settings => Stored.Settings;
 
-    /// <summary>Without the progress of their partitions.</summary>
+    /// <summary>The mirrored topics, without per-partition progress.</summary>
     public IReadOnlyList<MirrorTopic> Topics => Stored.Topics;
 
-    /// <summary>The facts that copiers have stored about the whole mirror.</summary>
+    /// <summary>The key-value entries that copiers have stored in the mirror's metadata.</summary>
     public IReadOnlyDictionary<string, string> Marks => Stored.Marks;
 
     public MilenaClient Source => _link.Source;
 
+    /// <summary>The client of the local cluster.</summary>
     public MilenaClient Own => _link.Own;
 
     public TimeProvider Time => _link.Time;
@@ -49,12 +50,12 @@ public sealed class MirrorContext
     }
 
     /// <summary>Changes the state of all these topics, or of none.</summary>
-    /// <exception cref="ClientException">The state of one has changed since it was read.</exception>
+    /// <exception cref="ClientException">A topic's state has changed since it was read.</exception>
     public Task MoveAsync(
         IReadOnlyList<MirrorTopic> topics, MirrorState to, string? note, CancellationToken cancellation) =>
         MoveAsync(topics.Select(topic => ToAlteredTopic(topic, note)), to, cancellation);
 
-    /// <summary>Stores small facts about a topic. A null value removes one.</summary>
+    /// <summary>Stores small key-value entries in a topic's mirror metadata. A null value removes the entry.</summary>
     /// <exception cref="ClientException">The topic's state has changed since it was read.</exception>
     public Task MarkAsync(MirrorTopic topic, IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
     {
@@ -66,7 +67,7 @@ public sealed class MirrorContext
         return ChangeAsync(MirrorAction.Mark, new() { Topics = [alteredTopic] }, cancellation);
     }
 
-    /// <summary>Stores small facts about the whole mirror. A null value removes one.</summary>
+    /// <summary>Stores small key-value entries in the mirror's metadata. A null value removes the entry.</summary>
     public async Task MarkAsync(IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
     {
         const int PerRequest = 500;
@@ -90,7 +91,7 @@ public sealed class MirrorContext
         }
     }
 
-    /// <summary>The topics as they are by now.</summary>
+    /// <summary>Returns the current state of the topics, which may be newer than this snapshot.</summary>
     internal IReadOnlyList<MirrorTopic> FindLatestTopics() => _link.Host.Find(Name)?.Topics ?? [];
 
     internal static AlterMirrorRequest.AlteredTopic ToAlteredTopic(MirrorTopic topic, string? note = null) =>

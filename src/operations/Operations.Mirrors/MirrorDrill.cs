@@ -8,7 +8,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Some offsets of a partition. Both bounds are inclusive.</summary>
+/// <summary>A range of offsets in a partition. Both bounds are inclusive.</summary>
 public readonly record struct OffsetSpan(long First, long Last)
 {
     /// <returns>Null if the span is empty, or a bound is not known.</returns>
@@ -17,10 +17,10 @@ public readonly record struct OffsetSpan(long First, long Last)
 
 /// <summary>What a forced cutover would do to a reader's position in one partition.</summary>
 /// <param name="Kind">"group", "share group", "connector" or "query".</param>
-/// <param name="SourceOffset">Its offset at the source when that was last read; null if that is not known.</param>
-/// <param name="ContinuesAt">Null if the partition has no leader that reports.</param>
-/// <param name="Repeated">Records that it has processed at the source, and would get again.</param>
-/// <param name="Lost">Records that it has processed at the source, and that this cluster lacks.</param>
+/// <param name="SourceOffset">The reader's last known offset in the source; null if unknown.</param>
+/// <param name="ContinuesAt">The offset at which the reader would resume; null if no leader responds.</param>
+/// <param name="Repeated">Records that the reader processed in the source and would receive again.</param>
+/// <param name="Lost">Records that the reader processed in the source and that the local cluster lacks.</param>
 public sealed record DrilledPosition(
     string Kind,
     string Name,
@@ -30,11 +30,11 @@ public sealed record DrilledPosition(
     OffsetSpan? Repeated,
     OffsetSpan? Lost);
 
-/// <summary>What a forced cutover of all topics that follow would lose or repeat now.</summary>
+/// <summary>A dry run that predicts which records a forced cutover of all following topics would lose or repeat.</summary>
 /// <param name="Notes">
 /// What the copiers report about topics that are not mirrored, and about groups, connectors and queries.
 /// </param>
-/// <param name="Unknown">What the drill cannot know, in sentences.</param>
+/// <param name="Unknown">Messages about what the drill could not determine.</param>
 public sealed record MirrorDrill(
     IReadOnlyList<MirrorGap> Partitions,
     IReadOnlyList<DrilledPosition> Positions,
@@ -50,12 +50,12 @@ public sealed record MirrorDrill(
     /// <summary>How long a forced cutover waits for the offsets of groups, whose coordinators may be down.</summary>
     private static readonly TimeSpan GroupsTimeout = ResponseTimeout.FromSeconds(10);
 
-    /// <summary>The rounds that copy positions, with the setting that starts each.</summary>
+    /// <summary>The kinds of copiers that copy reader positions, each with the setting that enables it.</summary>
     private static readonly (string Kind, string Setting)[] PositionRounds =
         [("groups", "groups"), (Connectors, "connect.url"), (Statements, "sql.service.id")];
 
     /// <summary>
-    /// What the operator has to do after a forced cutover, in sentences. The copiers' notes describe a planned one.
+    /// Returns the operator's next steps after a forced cutover. The copiers' notes cover only planned cutovers.
     /// </summary>
     public static IEnumerable<string> NextStepsOf(MirrorDescription mirror) =>
         PositionRounds.Where(round => IsSet(mirror, round.Setting))
@@ -65,7 +65,7 @@ public sealed record MirrorDrill(
     /// <inheritdoc cref="NextStepsOf"/>
     public IReadOnlyList<string> NextSteps { get; init; } = [];
 
-    /// <summary>Asks this cluster alone, and changes nothing.</summary>
+    /// <summary>Runs the drill. It queries only the local cluster and changes nothing.</summary>
     /// <exception cref="ClientException">There is no such mirror, or the cluster does not respond.</exception>
     public static async Task<MirrorDrill> RunAsync(
         MilenaClient own, string name, CancellationToken cancellation = default)
@@ -120,10 +120,10 @@ public sealed record MirrorDrill(
     }
 
     /// <summary>
-    /// What some topics lack, including the records that only the offsets of the source's groups prove.
+    /// Finds the records missing from the given topics, including those known only from the source's group offsets.
     /// </summary>
-    /// <param name="topics">As the brokers have described them just now.</param>
-    /// <returns>The gaps, and a sentence if the offsets could not be read.</returns>
+    /// <param name="topics">A fresh description of the topics.</param>
+    /// <returns>The missing ranges, and a warning if the group offsets could not be read.</returns>
     public static async Task<(IReadOnlyList<MirrorGap> Gaps, string? Warning)> FindGapsAsync(
         MilenaClient own, string name, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation = default)
     {
@@ -176,25 +176,25 @@ public sealed record MirrorDrill(
         {
             foreach (var partition in read[topic.Name].Concat(OffsetCut.FindUnread(topic, group, isForced: true)))
             {
-                var here = group.Offsets.GetValueOrDefault(partition);
-                long? next = bounds.TryGetValue(partition, out var known)
-                    ? PositionRule.AtSwitch(here?.Offset, known)
+                var localOffset = group.Offsets.GetValueOrDefault(partition);
+                long? resumeOffset = bounds.TryGetValue(partition, out var partitionBounds)
+                    ? PositionRule.AtSwitch(localOffset?.Offset, partitionBounds)
                     : null;
-                long? source = here?.SourceOffset >= 0 ? here.SourceOffset : null;
-                // The mirror sets a sink's offsets through its worker, so they look like a client's.
-                var isMirrored = isConnector || here is null || !OffsetChoice.HasMovedHere(here, long.MaxValue);
+                long? source = localOffset?.SourceOffset >= 0 ? localOffset.SourceOffset : null;
+                // The mirror sets a sink's offsets through the Connect worker, so they look like local client commits.
+                var isMirrored = isConnector || localOffset is null || !OffsetChoice.HasMovedHere(localOffset, long.MaxValue);
                 var processed = isMirrored ? source : null;
-                if (isMirrored || next < here!.Offset)
+                if (isMirrored || resumeOffset < localOffset!.Offset)
                 {
                     OffsetSpan? repeated = null;
                     OffsetSpan? lost = null;
-                    if (next is not null && processed is { } offset)
+                    if (resumeOffset is not null && processed is { } offset)
                     {
-                        repeated = OffsetSpan.Of(next, Math.Min(offset, known.SharedEnd));
-                        lost = OffsetSpan.Of(known.SharedEnd, offset);
+                        repeated = OffsetSpan.Of(resumeOffset, Math.Min(offset, partitionBounds.SharedEnd));
+                        lost = OffsetSpan.Of(partitionBounds.SharedEnd, offset);
                     }
 
-                    yield return new(kind, name, partition, source, next, repeated, lost);
+                    yield return new(kind, name, partition, source, resumeOffset, repeated, lost);
                 }
             }
         }
@@ -217,7 +217,7 @@ public sealed record MirrorDrill(
         return (kind, group.Id);
     }
 
-    /// <summary>A setting whose value is hidden has null.</summary>
+    /// <summary>Whether a setting is present and not empty. A null value is a hidden secret, and counts as set.</summary>
     private static bool IsSet(MirrorDescription mirror, string setting) =>
         mirror.Settings.TryGetValue(setting, out var value) && value != "";
 

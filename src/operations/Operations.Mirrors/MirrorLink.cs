@@ -5,13 +5,14 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>A node's clients for one mirror. They serve until the mirror's settings change.</summary>
+/// <summary>A node's source and local clients for one mirror. Valid until the mirror's settings change.</summary>
 /// <param name="own">A client of this cluster. The link disposes it.</param>
 public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClient own, TimeProvider time, ILogger log)
     : IAsyncDisposable
 {
     /// <summary>
-    /// Shorter than a request's default timeout, so that the operator who starts a mirror hears the reason.
+    /// Shorter than the default request timeout, so that an operator who starts a mirror gets the source's error
+    /// instead of a timeout.
     /// </summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(15);
 
@@ -39,7 +40,7 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
     internal IReadOnlySet<string> RejectedTopics { get; set; } = new HashSet<string>();
 
     /// <summary>
-    /// Made at its first use, so that a missing certificate file fails a round, and the next round tries again.
+    /// The source client. It is created lazily, so that a missing certificate file fails only one copy pass.
     /// </summary>
     internal MilenaClient Source
     {

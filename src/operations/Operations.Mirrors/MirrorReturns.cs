@@ -5,7 +5,7 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors;
 
 /// <summary>
-/// The operator's side of handing topics back. The cluster carries it out, whether or not the caller stays.
+/// Client-side methods for finishing a failback. The cluster completes the failback even if the caller disconnects.
 /// </summary>
 public static class MirrorReturns
 {
@@ -19,10 +19,10 @@ public static class MirrorReturns
         /// </summary>
         /// <returns>The topics that were handed back, with their notes.</returns>
         /// <exception cref="MirrorRejectedException">
-        /// Some cannot be handed back, and take writes here again. The others follow.
+        /// Some topics could not be handed back and accept local writes again. The other topics follow the source.
         /// </exception>
         /// <exception cref="TimeoutException">
-        /// Some are still being handed back. The message says how far they are.
+        /// Some topics are still being handed back. The message describes their progress.
         /// </exception>
         public async Task<IReadOnlyList<MirrorTopic>> HandBackMirrorTopicsAsync(
             string name,

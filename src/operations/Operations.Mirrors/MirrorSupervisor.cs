@@ -7,7 +7,7 @@ namespace Milena.Operations.Mirrors;
 /// <summary>
 /// Does all the work of one mirror except fetching records: it runs the copiers, and carries out switches.
 /// </summary>
-/// <remarks>It keeps nothing that another supervisor would need, so it may be disposed at any moment.</remarks>
+/// <remarks>A supervisor holds no state that its successor needs, so it can be disposed at any time.</remarks>
 public sealed class MirrorSupervisor : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
@@ -18,8 +18,8 @@ public sealed class MirrorSupervisor : IAsyncDisposable
     private readonly List<Task> _loops;
     private readonly Dictionary<string, Task> _switches = [];
 
-    /// <summary>Begins the work at once.</summary>
-    /// <param name="more">Copiers besides those of this project.</param>
+    /// <summary>Creates the supervisor and starts its background loops.</summary>
+    /// <param name="more">Copiers to run in addition to <see cref="MirrorCopiers"/>.</param>
     public MirrorSupervisor(MirrorLink link, IEnumerable<IMirrorCopier> more)
     {
         _link = link;
@@ -72,7 +72,7 @@ public sealed class MirrorSupervisor : IAsyncDisposable
             (error, pause) => MirrorLog.Interrupted(_link.Log, _link.Name, pause, _link.Settings.Hide(error.Message)))
             .Start(loop, _stopping.Token);
 
-    /// <summary>Each cutover runs by itself, so that one that waits for records holds up no other.</summary>
+    /// <summary>Starts a separate task for each cutover, so that a slow cutover does not delay the others.</summary>
     private async Task WatchSwitchesAsync()
     {
         while (true)

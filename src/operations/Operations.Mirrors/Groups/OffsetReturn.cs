@@ -4,14 +4,14 @@ using Milena.Model;
 namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>
-/// Commits on the source how far groups have read here. It is the only write to the source's groups, and only for
-/// failback.
+/// Commits local group offsets to the source during failback. The mirror never writes to the source's groups otherwise.
 /// </summary>
 internal static class OffsetReturn
 {
     /// <param name="topics">Topics that are failing back.</param>
     /// <param name="positions">
-    /// Null when the topics are handed back, after which no round would commit offsets that are held back.
+    /// Delays offsets until each group's output has reached the source. Null for the final run, because no later run
+    /// would commit the delayed offsets.
     /// </param>
     /// <returns>The groups whose offsets the source did not take, and those that are held back.</returns>
     public static async Task<IReadOnlyList<MirrorNote>> RunAsync(
@@ -29,11 +29,11 @@ internal static class OffsetReturn
         var transfer = new OffsetTransfer(context, topics);
         var source = context.Source.Admin;
         var ids = await transfer.SourceIdsAsync(cancellation).ConfigureAwait(false);
-        var portions = (await OffsetCopier.ListAsync(context, context.Own, cancellation).ConfigureAwait(false))
+        var chunks = (await OffsetCopier.ListAsync(context, context.Own, cancellation).ConfigureAwait(false))
             .ToList();
-        positions?.Retain(portions.SelectMany(portion => portion.Groups).Select(group => group.Id));
+        positions?.Retain(chunks.SelectMany(chunk => chunk.Groups).Select(group => group.Id));
         var pending = new List<MirrorNote>();
-        foreach (var (chunk, areShare) in portions)
+        foreach (var (chunk, areShare) in chunks)
         {
             var localGroups = (await transfer.ReadHereAsync(chunk.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false))
@@ -57,12 +57,12 @@ internal static class OffsetReturn
                 var offsets = new Dictionary<TopicPartition, CommittedOffset>();
                 var released = heldBack.GetValueOrDefault(group.Id);
                 foreach (var partition in FindMovedPartitions(group)
-                    .Where(partition => released?.ContainsKey(partition) != false))
+                    .Where(partition => released is null || released.ContainsKey(partition)))
                 {
-                    var safe = group.Offsets[partition];
-                    if (released?[partition] is { } earlier && earlier.Offset < safe.Offset)
+                    var safeOffset = group.Offsets[partition];
+                    if (released?[partition] is { } earlier && earlier.Offset < safeOffset.Offset)
                     {
-                        safe = safe with { Offset = earlier.Offset, Metadata = earlier.Metadata };
+                        safeOffset = safeOffset with { Offset = earlier.Offset, Metadata = earlier.Metadata };
                     }
 
                     long? committed = null;
@@ -76,9 +76,9 @@ internal static class OffsetReturn
                     {
                         transfer.Errors[group.Id] = error;
                     }
-                    else if (OffsetChoice.ToReturn(safe, committed, GetMaxOffset(partition)) is { } offset)
+                    else if (OffsetChoice.ToReturn(safeOffset, committed, GetMaxOffset(partition)) is { } offset)
                     {
-                        offsets[partition] = new CommittedOffset(offset, safe.Metadata);
+                        offsets[partition] = new CommittedOffset(offset, safeOffset.Metadata);
                     }
                 }
 
@@ -89,7 +89,7 @@ internal static class OffsetReturn
                 }
             }
 
-            // A consumer would find an offset beyond the source's end out of range, and start elsewhere.
+            // Cap offsets at the source's end offset. Beyond it, a consumer would be out of range and reset its position.
             long GetMaxOffset(TopicPartition partition) =>
                 Math.Min(ends[partition].Offset!.Value, transfer.LimitOf(partition) ?? 0);
         }

@@ -6,7 +6,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Groups;
 
-/// <summary>One pass that brings offsets of some topics from the source. Not thread-safe.</summary>
+/// <summary>One pass that copies group offsets for a set of topics from the source. Not thread-safe.</summary>
 /// <remarks>
 /// Callers read this cluster first, then the source, and then write. A write is skipped if the offset has changed since
 /// it was read here, so an older reading of the source never replaces a newer one.
@@ -40,24 +40,25 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
     public static string SubjectOf(string group) => $"group {group}";
 
-    /// <summary>A pass over all topics but those whose forced cutover has yet to make their ends final.</summary>
+    /// <summary>Creates a transfer for all topics, except those in a forced cutover without final end offsets.</summary>
     /// <param name="sealedTopics">The topics of a cutover, with their final ends.</param>
     public static OffsetTransfer OfAllTopics(MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics)
     {
-        var others = context.Topics.Where(topic => !topic.IsBeingForced());
+        var unforcedTopics = context.Topics.Where(topic => !topic.IsBeingForced());
         var ends =
             from topic in sealedTopics
             from partition in topic.Partitions
             select (new TopicPartition(topic.Name, partition.Partition), partition.EndOffset);
-        return new(context, sealedTopics.UnionBy(others, topic => topic.Name)) { Ends = ends.ToDictionary() };
+        return new(context, sealedTopics.UnionBy(unforcedTopics, topic => topic.Name)) { Ends = ends.ToDictionary() };
     }
 
-    /// <summary>Groups in portions of one kind.</summary>
+    /// <summary>Splits groups into chunks that contain only share groups or only consumer groups.</summary>
     public static IEnumerable<(GroupListing[] Groups, bool AreShare)> ChunkGroupsByKind(
         IEnumerable<GroupListing> listed) =>
         listed.Where(group => group.Id.Length > 0)
             .GroupBy(group => group.Type.Equals(ShareType, StringComparison.OrdinalIgnoreCase))
-            // Start offsets are set without a comparison, so little time may pass between reading and writing them.
+            // Share groups go one at a time. Their start offsets are written without compare-and-set, so the time
+            // between reading and writing must be short.
             .SelectMany(kind => kind.Chunk(kind.Key ? 1 : GroupsAtOnce).Select(chunk => (chunk, kind.Key)));
 
     /// <summary>The topics of this pass in which a group has offsets.</summary>
@@ -99,14 +100,15 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             return ends[partition.Partition];
         }
 
-        // Failback adds the partition to the source, and reads the offsets there.
+        // The partition was added locally after the cutover. It matters only during failback, which creates it in the
+        // source and reads the offsets there.
         return topic.State == MirrorState.Switched ? null : 0;
     }
 
     public PartitionBounds BoundsOf(TopicPartition partition, long start) =>
         new(start, Math.Max(start, LimitOf(partition) ?? 0), _topics[partition.Topic].HasFlowedBack());
 
-    /// <summary>Reads groups here and runs a pass over them, until it names no group that needs another.</summary>
+    /// <summary>Reads local groups and runs a pass over them. Repeats for the groups that the pass returns.</summary>
     public async Task RepeatAsync(
         IEnumerable<string> groups,
         bool areShare,
@@ -122,8 +124,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     }
 
     /// <summary>
-    /// The ids of the topics that the source still has. Offsets in a new topic of the same name do not fit the records
-    /// here.
+    /// Returns the ids of the mirrored topics that still exist in the source. A recreated topic is excluded, because
+    /// its offsets do not match the local records.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, Guid>> SourceIdsAsync(CancellationToken cancellation)
     {
@@ -173,8 +175,8 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
                 .ToDictionary());
     }
 
-    /// <param name="source">By group; only partitions that have a limit.</param>
-    /// <param name="held">For each group that is held back, its offsets whose results have arrived.</param>
+    /// <param name="source">The source offsets by group, only for partitions that come from the source.</param>
+    /// <param name="held">For each group whose newest offsets are delayed, the offsets whose output is mirrored.</param>
     /// <returns>The groups that need another pass, because they changed here meanwhile.</returns>
     public async Task<List<string>> WriteAsync(
         IEnumerable<LocalGroup> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
@@ -210,7 +212,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         return await ApplyChangesAsync(changes, areShare, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Sets offsets of a group, and keeps what is noted with them.</summary>
+    /// <summary>Sets a group's offsets, and preserves their metadata and recorded source offsets.</summary>
     /// <inheritdoc cref="WriteAsync" path="/returns"/>
     public async Task<List<string>> CorrectAsync(
         LocalGroup group, Dictionary<TopicPartition, long> offsets, CancellationToken cancellation)
@@ -269,29 +271,30 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     {
         var changes = new List<MirroredOffsetChange>();
         var movedOffsets = new Dictionary<TopicPartition, long>();
-        foreach (var (partition, there) in source)
+        foreach (var (partition, sourceOffset) in source)
         {
-            var here = group.Offsets.GetValueOrDefault(partition);
+            var localOffset = group.Offsets.GetValueOrDefault(partition);
             var limit = LimitOf(partition)!.Value;
-            CommittedOffset? safe = (released ?? source).TryGetValue(partition, out var found) ? found : null;
+            CommittedOffset? safeOffset = (released ?? source).TryGetValue(partition, out var found) ? found : null;
             var bounds = BoundsOf(partition, Math.Min(starts.GetValueOrDefault(partition), limit));
-            var offset = PositionRule.Choose(there.Offset, safe?.Offset, here?.Offset, bounds);
-            var next = new CommittedOffset(offset, safe?.Metadata ?? here?.Metadata ?? "");
-            var decision = OffsetChoice.Choose(here, there, next, limit);
+            var offset = PositionRule.Choose(sourceOffset.Offset, safeOffset?.Offset, localOffset?.Offset, bounds);
+            var next = new CommittedOffset(offset, safeOffset?.Metadata ?? localOffset?.Metadata ?? "");
+            var decision = OffsetChoice.Choose(localOffset, sourceOffset, next, limit);
             if (decision == OffsetDecision.Keep)
             {
                 continue;
             }
 
-            // A share group's record here is always the source's offset: its own is at the share coordinator.
-            CommittedOffset? noted = group.IsShare ? new(Math.Min(there.Offset, limit)) : null;
-            changes.Add(CreateChange(group, partition, decision == OffsetDecision.Take ? next : noted, there.Offset));
-            if (decision == OffsetDecision.Take && next.Offset != here?.Offset)
+            // For a share group, the stored entry always tracks the source's offset. The group's actual start offset
+            // is kept by the share coordinator.
+            CommittedOffset? noted = group.IsShare ? new(Math.Min(sourceOffset.Offset, limit)) : null;
+            changes.Add(CreateChange(group, partition, decision == OffsetDecision.Take ? next : noted, sourceOffset.Offset));
+            if (decision == OffsetDecision.Take && next.Offset != localOffset?.Offset)
             {
                 movedOffsets[partition] = next.Offset;
             }
 
-            if (decision == OffsetDecision.Note && IsCommittedOnBothSides(partition, here!, there))
+            if (decision == OffsetDecision.Note && IsCommittedOnBothSides(partition, localOffset!, sourceOffset))
             {
                 OnBothSides.Add((group.Id, partition.Topic));
             }
@@ -352,7 +355,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var written = await context.Own.Admin.CopyGroupOffsetsAsync(
             changes.Keys, areShare, group => changes[group], cancellation)
             .ConfigureAwait(false);
-        // A note that was skipped changes no offset, and is not worth waiting for.
+        // Retry only if a skipped change may have set an offset. Merely recording the source offset is not worth a retry.
         return [.. CollectErrorsAndGetValues(written)
             .Where(pair => pair.Value.Skipped > 0 && changes[pair.Key].Exists(change => change.Next is not null))
             .Select(pair => pair.Key)];

@@ -15,7 +15,8 @@ internal sealed class QueryOffsets
     /// <param name="offsets">The query's offsets at the source.</param>
     /// <param name="output">The topic that it writes to.</param>
     /// <returns>
-    /// Whether the offsets here are final and their records have arrived, and a sentence if they are held back.
+    /// Whether the local offsets are final and their records are mirrored, and a status message if the offsets still
+    /// wait for the query's output.
     /// </returns>
     public async Task<(bool IsSet, string? Pending)> CopyAsync(
         MirrorContext context,
@@ -31,7 +32,7 @@ internal sealed class QueryOffsets
         var localGroup = await ReadLocalGroupAsync();
         if (localGroup.Stored.HasMembers)
         {
-            return (false, null);
+            return (IsSet: false, Pending: null);
         }
 
         var heldBack =
@@ -64,7 +65,7 @@ internal sealed class QueryOffsets
         }
     }
 
-    /// <summary>Sets the offsets as far as that needs no source.</summary>
+    /// <summary>Applies the offset corrections that are possible without contacting the source.</summary>
     /// <param name="sealedTopics">The topics of a forced cutover, with their final ends; empty outside of one.</param>
     public async Task CutAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> sealedTopics, CancellationToken cancellation) =>

@@ -8,20 +8,21 @@ using Offsets = System.Collections.Generic.IReadOnlyDictionary<Milena.Model.Topi
 namespace Milena.Operations.Mirrors.Groups;
 
 /// <summary>
-/// Holds the offsets of groups back from the source until their results have flowed back. Not thread-safe.
+/// During failback, delays committing a group's offsets to the source until the group's output has been replayed there.
+/// Not thread-safe.
 /// </summary>
 /// <remarks>If this cluster is lost during failback, applications continue at the source's offsets.</remarks>
 internal sealed class ReturnPositions
 {
     private readonly Dictionary<string, PendingPositions<Offsets>> _groups = [];
 
-    /// <param name="groups">With their offsets here.</param>
-    /// <returns>For each group that is held back, its offsets whose results the source has.</returns>
+    /// <param name="groups">The groups, with their local offsets.</param>
+    /// <returns>For each delayed group, the newest offsets whose output has reached the source.</returns>
     public async Task<Dictionary<string, Offsets>> HoldAsync(
         MirrorContext context, IEnumerable<LocalGroup> groups, CancellationToken cancellation)
     {
-        // A topic whose failback is requested counts also while the source does not take its records.
-        var returned = context.Topics.Where(topic => topic.State > MirrorState.Switched)
+        // Include every topic whose failback is requested, even while the source rejects its records.
+        var sourceEnds = context.Topics.Where(topic => topic.State > MirrorState.Switched)
             .SelectMany(topic => GetSourceEnds(context, topic)).ToDictionary();
         var heldBack = new Dictionary<string, Offsets>();
         List<MissingRecords>? backlog = null;
@@ -34,7 +35,7 @@ internal sealed class ReturnPositions
                 continue;
             }
 
-            backlog ??= await ReadBacklogAsync(context.Own, returned, cancellation);
+            backlog ??= await ReadBacklogAsync(context.Own, sourceEnds, cancellation);
             if (!_groups.TryGetValue(group.Id, out var positions))
             {
                 positions = new((first, second) => first.ToHashSet().SetEquals(second));
@@ -44,7 +45,7 @@ internal sealed class ReturnPositions
             positions.Add(
                 offsets,
                 backlog.Where(mayWrite).ToDictionary(missing => missing.Partition, missing => missing.Required));
-            positions.Release(returned);
+            positions.Release(sourceEnds);
             if (positions.IsPending)
             {
                 heldBack[group.Id] = positions.Released ?? new Dictionary<TopicPartition, CommittedOffset>();
@@ -54,7 +55,7 @@ internal sealed class ReturnPositions
         return heldBack;
     }
 
-    /// <summary>Names the records that a group waits for. It must be held back.</summary>
+    /// <summary>Describes the records that a group waits for. Call it only for a delayed group.</summary>
     public string Describe(string group) =>
         $"Its newest offsets flow back after records that may be its results: {Backlog.Describe(_groups[group].Newest)}.";
 
@@ -62,7 +63,7 @@ internal sealed class ReturnPositions
     public void Retain(IEnumerable<string> groups) =>
         _groups.Keys.Except(groups).ToList().ForEach(group => _groups.Remove(group));
 
-    /// <remarks>No transaction is open at a common end, so each is a last stable offset too.</remarks>
+    /// <remarks>No transaction is open at a common end offset, so it also serves as the last stable offset.</remarks>
     private static IEnumerable<(TopicPartition, LogEnds)> GetSourceEnds(MirrorContext context, MirrorTopic topic)
     {
         var ends = context.CommonEnds(topic) ?? [];
@@ -73,13 +74,13 @@ internal sealed class ReturnPositions
     }
 
     private static async Task<List<MissingRecords>> ReadBacklogAsync(
-        MilenaClient own, Dictionary<TopicPartition, LogEnds> returned, CancellationToken cancellation)
+        MilenaClient localClient, Dictionary<TopicPartition, LogEnds> sourceEnds, CancellationToken cancellation)
     {
-        var ends = await PartitionOffsets.FindAsync(own, returned.Keys, OffsetSpec.Latest, cancellation);
-        var behind = ends.Where(end => end.Value > returned[end.Key].End).Select(end => end.Key).ToList();
-        var producers = (await own.Admin.DescribeProducersAsync(behind, cancellation)).Values;
+        var ends = await PartitionOffsets.FindAsync(localClient, sourceEnds.Keys, OffsetSpec.Latest, cancellation);
+        var behind = ends.Where(end => end.Value > sourceEnds[end.Key].End).Select(end => end.Key).ToList();
+        var producers = (await localClient.Admin.DescribeProducersAsync(behind, cancellation)).Values;
         var backlog = new List<MissingRecords>();
-        var withoutEnd = returned.Keys.Except(ends.Keys);
+        var withoutEnd = sourceEnds.Keys.Except(ends.Keys);
         foreach (var partition in withoutEnd.Concat(behind))
         {
             var required = ends.TryGetValue(partition, out var end) ? new LogEnds(end, end) : LogEnds.Unknown;

@@ -14,17 +14,17 @@ internal sealed class TrackedGroup(string id, bool isShare)
 
     public PendingPositions<Offsets> Positions { get; } = new((first, second) => first.ToHashSet().SetEquals(second));
 
-    /// <summary>By partition, the offset to store while the source's is held back.</summary>
+    /// <summary>By partition, the safe offset to store while the source's newest offset waits for output.</summary>
     public Dictionary<TopicPartition, CommittedOffset> Released { get; } = [];
 
-    /// <summary>Its offsets here at the start of the last pass.</summary>
+    /// <summary>The group's local offsets at the start of the last pass.</summary>
     public IReadOnlyDictionary<TopicPartition, MirroredOffset>? LastSeen { get; set; }
 
     public bool WaitsForLostRecords { get; set; }
 
     /// <summary>
-    /// A repartition topic that has lost records whose results have not arrived, if no position is known that writes
-    /// them again.
+    /// A repartition topic whose records were purged before their output was mirrored. Set only if no earlier input
+    /// position is known from which the application would produce those records again.
     /// </summary>
     public string? PurgedTopic { get; private set; }
 
@@ -34,8 +34,8 @@ internal sealed class TrackedGroup(string id, bool isShare)
             .Where(topic => GroupOutputs.IsRepartition(id, topic));
 
     /// <summary>
-    /// Takes the offsets that were here first, or that a client has committed. <see cref="OffsetRefresh"/> stores
-    /// unsafe ones.
+    /// Treats stored local offsets as safe if they predate tracking or were committed by a client. Later copied
+    /// offsets are ignored, because <see cref="OffsetRefresh"/> stores offsets whose output may not have arrived.
     /// </summary>
     public void KeepStored(LocalGroup here, IEnumerable<TopicPartition> partitions)
     {
@@ -63,8 +63,8 @@ internal sealed class TrackedGroup(string id, bool isShare)
     }
 
     /// <summary>
-    /// Moves the inputs back if records of a repartition topic are gone before their results have arrived. The
-    /// application deletes them at the source once it has committed, and the log start here follows.
+    /// Rewinds the input offsets if repartition records were purged before their output was mirrored. The application
+    /// purges such records in the source after it commits, and the local log start offset follows.
     /// </summary>
     /// <param name="repartitions">All partitions of its repartition topics that follow the source.</param>
     public void RewindIfPurged(
@@ -90,7 +90,7 @@ internal sealed class TrackedGroup(string id, bool isShare)
 
         if (_rewindPoints.Safe is not { } safe)
         {
-            // From the start of its inputs, the application would add their whole history to its state again.
+            // Do not rewind to the start of the inputs: the application would add their whole history to its state again.
             PurgedTopic = purged[0].Topic;
             return;
         }
