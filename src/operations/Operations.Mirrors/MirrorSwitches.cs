@@ -6,10 +6,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>What a partition may lack if it is switched without its source.</summary>
-/// <param name="EndOffset">Where it ends here; null if its leader does not report.</param>
+/// <summary>The records that a partition may be missing after a forced cutover.</summary>
+/// <param name="EndOffset">The local end offset; null if the partition's leader does not respond.</param>
 /// <param name="Missing">How many more records the source had at its last response; null if unknown.</param>
-/// <param name="Since">What was written to the source after this time may be missing; null if all may be.</param>
+/// <param name="Since">Records written to the source after this time may be missing; null if no bound is known.</param>
 public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? Missing, DateTimeOffset? Since)
 {
     /// <summary>
@@ -20,7 +20,7 @@ public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? 
     /// <summary>The offsets that are known to be missing; null for none.</summary>
     public OffsetSpan? MissingOffsets => OffsetSpan.Of(EndOffset, EndOffset + Missing);
 
-    /// <summary>A few sentences about the partitions of one topic.</summary>
+    /// <summary>Describes the missing records of one topic's partitions for the operator.</summary>
     public static string Summarize(IReadOnlyList<MirrorGap> gaps)
     {
         var sentences = new List<string>();
@@ -57,18 +57,18 @@ public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? 
     }
 }
 
-/// <summary>The operator's side of a cutover. The cluster carries it out, whether or not the caller stays.</summary>
+/// <summary>Client-side methods for a cutover. The cluster completes the cutover even if the caller disconnects.</summary>
 public static class MirrorSwitches
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     extension(AdminClient admin)
     {
-        /// <summary>Switches topics together, and waits for the end.</summary>
-        /// <param name="now">Switches with the records that are here, without asking the source.</param>
+        /// <summary>Cuts topics over together, and waits until the cutover has finished.</summary>
+        /// <param name="now">True to force the cutover with the records mirrored so far.</param>
         /// <param name="timeout">How long the cluster waits for the last records.</param>
-        /// <returns>The topics, which take writes.</returns>
-        /// <exception cref="MirrorRejectedException">The topics follow as before.</exception>
+        /// <returns>The topics, which now accept writes.</returns>
+        /// <exception cref="MirrorRejectedException">The cutover failed; the topics still follow the source.</exception>
         public async Task<IReadOnlyList<MirrorTopic>> SwitchMirrorAsync(
             string name,
             IEnumerable<string> topics,
@@ -109,7 +109,7 @@ public static class MirrorSwitches
         }
 
         /// <summary>Finds what each partition of some topics may lack.</summary>
-        /// <param name="topics">As the brokers have described them just now.</param>
+        /// <param name="topics">A fresh description of the topics.</param>
         public async Task<IReadOnlyList<MirrorGap>> FindMirrorGapsAsync(
             IEnumerable<MirrorTopic> topics, CancellationToken cancellation = default)
         {
@@ -118,8 +118,8 @@ public static class MirrorSwitches
             var open = topics.SelectMany(topic => topic.Partitions.Where(partition => partition.HasOpenTransaction)
                 .Select(partition => new TopicPartition(topic.Name, partition.Partition)));
             var stable = await admin.ListOffsetsAsync(
-                open.ToDictionary(partition => partition, _ => OffsetSpec.Latest), true, cancellation);
-            // A leader that began after the source was lost knows only the time of its newest record.
+                open.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted: true, cancellation);
+            // A leader elected after the source was lost has never caught up, so use its newest record's timestamp.
             var newest = await admin.ListOffsetsAsync(
                 gaps.Where(gap => gap is { Since: null, EndOffset: > 0 })
                     .ToDictionary(gap => gap.Partition, _ => OffsetSpec.MaxTimestamp),

@@ -3,21 +3,21 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Keeps the notes of a round from giving advice that a cutover or failback has outdated. No I/O.</summary>
-/// <remarks>Only a round that succeeds renews its notes, and none does without the source.</remarks>
+/// <summary>Removes advice from a copier's status notes that a cutover or failback has made obsolete.</summary>
+/// <remarks>Only a successful copy pass (round) refreshes the notes, so they go stale when the source is down.</remarks>
 internal static class RoundNotes
 {
-    /// <param name="round">With the notes of the last round that succeeded.</param>
-    /// <param name="seen">The topics as that round saw them.</param>
+    /// <param name="round">The copier's status, with the notes of its last successful round.</param>
+    /// <param name="seen">The state of the topics during that round.</param>
     public static IReadOnlyList<MirrorNote> Update(
         MirrorRound round, IReadOnlyList<MirrorTopic> seen, IReadOnlyList<MirrorTopic> topics)
     {
         if (round.Kind == RoundKinds.Back)
         {
-            var begun = seen.Where(topic => topic.State == MirrorState.Switched).Select(topic => topic.Name)
+            var newlyFailingBack = seen.Where(topic => topic.State == MirrorState.Switched).Select(topic => topic.Name)
                 .Intersect(topics.Where(topic => topic.State > MirrorState.Switched).Select(topic => topic.Name))
                 .ToHashSet();
-            return [.. round.Notes.Where(note => !begun.Contains(note.Subject))];
+            return [.. round.Notes.Where(note => !newlyFailingBack.Contains(note.Subject))];
         }
 
         var hasFailedOver = topics.Any(topic => topic.IsForced)

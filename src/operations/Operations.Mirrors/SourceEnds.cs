@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Where some mirrored topics end at the source.</summary>
+/// <summary>A snapshot of the source's end offsets for a set of mirrored topics.</summary>
 /// <param name="Open">A partition with an open transaction; null if there is none.</param>
 internal sealed record SourceEnds(IReadOnlyDictionary<TopicPartition, long> Offsets, TopicPartition? Open)
 {
@@ -33,13 +33,13 @@ internal sealed record SourceEnds(IReadOnlyDictionary<TopicPartition, long> Offs
                 .FirstOrDefault());
     }
 
-    /// <returns>The topics that have got records or partitions since an earlier look.</returns>
+    /// <returns>The topics that gained records or partitions since an earlier snapshot.</returns>
     public List<string> MovedSince(SourceEnds earlier) =>
         [.. Offsets.Except(earlier.Offsets).Select(end => end.Key.Topic).Distinct()];
 
-    /// <summary>Why these topics do not end here where they end at the source, with no transaction open.</summary>
-    /// <param name="topics">With the progress of their partitions.</param>
-    /// <returns>Null if they do.</returns>
+    /// <summary>Checks that the local end offsets equal the source's, and that no transaction is open.</summary>
+    /// <param name="topics">The topics, including per-partition progress.</param>
+    /// <returns>A description of the first difference; null if there is none.</returns>
     public string? DifferenceTo(IEnumerable<MirrorTopic> topics)
     {
         if (Open is { } open)

@@ -5,9 +5,9 @@ namespace Milena.Operations.Mirrors.Positions;
 
 /// <summary>A partition in which the source has records that this cluster lacks.</summary>
 /// <param name="Required">
-/// With these ends, this cluster has all that was committed at the source before the reading.
+/// The offsets that the local log must reach to contain everything committed in the source when the backlog was read.
 /// </param>
-/// <param name="IsTransactional">Whether transactions write to it. True if the source does not tell.</param>
+/// <param name="IsTransactional">Whether the partition has transactional producers. Also true if unknown.</param>
 /// <param name="IsLost">Whether the records will never arrive.</param>
 internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required, bool IsTransactional, bool IsLost);
 
@@ -15,10 +15,11 @@ internal sealed record MissingRecords(TopicPartition Partition, LogEnds Required
 internal static class Backlog
 {
     /// <summary>
-    /// Call it after reading a position: the result then covers all that the reader had written by that position.
+    /// Finds the partitions whose records are not fully mirrored. Call it after reading an application's position, so
+    /// that the result covers all output that the application wrote up to that position.
     /// </summary>
     /// <param name="topics">
-    /// Null for all that can be mirrored. Topics that the mirror does not take are left out.
+    /// The topics to check, or null for all. Topics that the mirror does not select are ignored.
     /// </param>
     public static async Task<List<MissingRecords>> ReadAsync(
         MirrorContext context, IReadOnlyCollection<string>? topics, CancellationToken cancellation)
@@ -55,11 +56,11 @@ internal static class Backlog
         var ongoing =
             await FindOngoingProducersAsync(source, producers.Values.SelectMany(states => states), cancellation);
 
-        // A group's offsets may show before the other markers of their transaction. These are written by now, unless a
-        // producer is still open.
+        // A transaction's group offsets can become visible before its markers reach the output partitions. Unless the
+        // producer's transaction is still open, those markers are written by now, so read the end offsets again.
         var transactional = behind.Where(
-            partition => producers.GetValueOrDefault(partition)?.Any(IsTransactional) != false).ToHashSet();
-        var endsAfterMarkers = await ListEndOffsetsAsync(source, transactional, false, cancellation);
+            partition => producers.GetValueOrDefault(partition)?.Any(IsTransactional) ?? true).ToHashSet();
+        var endsAfterMarkers = await ListEndOffsetsAsync(source, transactional, readCommitted: false, cancellation);
         return
         [
             .. from partition in partitions.Select(partition => partition.Name).Except(ends.Keys).Concat(behind)
@@ -90,16 +91,15 @@ internal static class Backlog
                 return LogEnds.Unknown;
             }
 
-            var mayBeCommitting = producers.GetValueOrDefault(partition)
-                ?.Any(
-                    producer =>
-                        producer.TransactionStart is not null && !ongoing.Contains(producer.ProducerId)) != false;
+            var states = producers.GetValueOrDefault(partition);
+            var mayBeCommitting = states is null
+                || states.Any(producer => producer.TransactionStart is not null && !ongoing.Contains(producer.ProducerId));
             return new LogEnds(end, Stable: mayBeCommitting ? end : 0);
         }
     }
 
     /// <summary>
-    /// How far partitions of this cluster have the source's records. Leaves out those for which that is not known.
+    /// Reads the offsets up to which local partitions hold the source's records. Omits partitions with unknown offsets.
     /// </summary>
     public static async Task<Dictionary<TopicPartition, LogEnds>> ReadArrivedAsync(
         MirrorContext context, IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
@@ -117,8 +117,8 @@ internal static class Backlog
         var ends =
             await ListEndOffsetsAsync(context.Own.Admin, partitionsWithLeader, readCommitted: false, cancellation);
 
-        // A forced cutover that has begun meanwhile appends markers, and lets writers in. Those offsets are not the
-        // source's.
+        // Check the state again. A forced cutover that started meanwhile appends markers and admits local writers, so
+        // the offsets just read might include records that are not from the source.
         var latest = context.FindLatestTopics();
         var stillFollowing = latest.Where(topic => !topic.HasLeftSource()).Select(topic => topic.Name).ToHashSet();
         return ends.Where(end => stillFollowing.Contains(end.Key.Topic) && stable.ContainsKey(end.Key))

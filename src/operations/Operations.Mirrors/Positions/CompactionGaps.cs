@@ -12,7 +12,7 @@ internal static class CompactionGaps
     /// <returns>
     /// For each such partition, an end offset that it must reach before its records count as arrived.
     /// </returns>
-    /// <param name="arrived">Read before this call, so that the leaders' reports cover all of it.</param>
+    /// <param name="arrived">The local end offsets, read before this call so that the leaders' reports are newer.</param>
     public static async Task<Dictionary<TopicPartition, long>> FindAsync(
         MirrorContext context, IReadOnlyDictionary<TopicPartition, LogEnds> arrived, CancellationToken cancellation)
     {
@@ -33,13 +33,13 @@ internal static class CompactionGaps
         var withGaps = partitions.Where(
             partition => reports.GetValueOrDefault(partition)?.Notice == MirrorNotices.Compacted);
 
-        // A leader knows only the gaps that it has copied itself. Those of earlier leaders are harmless once it has
-        // caught up.
+        // A leader reports only the compacted ranges that it saw itself. Ranges seen by earlier leaders stop mattering
+        // once the current leader has caught up with the source.
         var unconfirmed = partitions.FindAll(partition => reports.GetValueOrDefault(partition)?.CaughtUpAgo is null);
         var uncompacted = await FindUncompactedAsync(context.Own.Admin, unconfirmed, cancellation);
 
-        // Without the source's end, wait for just one more record: a report that is late once must not hold positions
-        // back for good.
+        // If the source's end offset is unknown, wait for only one more record, so that a single late report does not
+        // block the positions forever.
         return withGaps.Union(unconfirmed.Where(partition => !uncompacted.Contains(partition.Topic))).ToDictionary(
             partition => partition,
             partition => reports.GetValueOrDefault(partition)?.SourceEndOffset ?? (arrived[partition].End + 1));

@@ -7,16 +7,18 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Positions;
 
 /// <summary>
-/// The ends of a topic's partitions before a forced cutover aborted their open transactions. Marks of the topic store
-/// them.
+/// Stores and reads the end offsets that partitions had before a forced cutover aborted their open transactions. The
+/// offsets are kept in the topic's marks (key-value entries in the mirror's metadata).
 /// </summary>
 /// <remarks>
-/// An abort marker may take the offset of the source's commit marker, so equal end offsets do not show that results
-/// have arrived.
+/// A local abort marker may occupy the offset of the source's commit marker. So equal end offsets in both clusters do
+/// not prove that the transaction's output was mirrored.
 /// </remarks>
 internal static class ForcedEnds
 {
-    /// <summary>Its value is the id of the cutover. The marks with this prefix and a number hold the ends.</summary>
+    /// <summary>
+    /// The mark that holds the cutover id. The marks <c>switch.ends.N</c> hold comma-separated <c>END:STABLE</c> pairs.
+    /// </summary>
     private const string Mark = "switch.ends";
 
     private const int PartitionsPerMark = 500;
@@ -26,7 +28,7 @@ internal static class ForcedEnds
     /// <summary>How far the clock of a leader may be behind the controller's.</summary>
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(10);
 
-    /// <returns>By partition; null if the topic's last cutover has stored none.</returns>
+    /// <returns>The end offsets by partition; null if the topic's last cutover did not store any.</returns>
     public static IReadOnlyList<LogEnds>? Find(MirrorTopic topic)
     {
         if (!topic.Marks.TryGetValue(Mark, out var id) || id != topic.Marks.GetValueOrDefault(MirrorMarks.Switch))
@@ -48,7 +50,7 @@ internal static class ForcedEnds
         return ends;
     }
 
-    /// <param name="topics">Sealed, with their final ends.</param>
+    /// <param name="topics">The sealed topics, with their final end offsets.</param>
     public static async Task StoreAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
@@ -91,7 +93,7 @@ internal static class ForcedEnds
     /// Goes back over the abort markers at the end of a log that were written since the cutover began.
     /// </summary>
     private static async Task<LogEnds> ReadEndsBeforeAbortsAsync(
-        MilenaClient own,
+        MilenaClient localClient,
         TopicDescription topic,
         MirrorPartition partition,
         DateTimeOffset since,
@@ -99,7 +101,7 @@ internal static class ForcedEnds
     {
         var ends = new LogEnds(partition.EndOffset, partition.EndOffset);
         while (ends.End > 0
-            && await FindAbortAsync(own, topic, partition.Partition, ends.End - 1, since, cancellation)
+            && await FindAbortAsync(localClient, topic, partition.Partition, ends.End - 1, since, cancellation)
                 is { } firstOffset)
         {
             ends = new LogEnds(ends.End - 1, Math.Min(ends.Stable, firstOffset));
@@ -112,7 +114,7 @@ internal static class ForcedEnds
     /// The first offset of the transaction that a marker at this offset aborts; null if there is no such marker.
     /// </returns>
     private static async Task<long?> FindAbortAsync(
-        MilenaClient own,
+        MilenaClient localClient,
         TopicDescription topic,
         int partition,
         long offset,
@@ -130,11 +132,11 @@ internal static class ForcedEnds
         };
         var request = new FetchRequest
         {
-            IsolationLevel = 1,
+            IsolationLevel = 1, // Read committed, so that the response lists aborted transactions.
             MaxBytes = 1,
             Topics = [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [wanted] }],
         };
-        using var response = await own.Cluster.RequestAsync<FetchResponse>(
+        using var response = await localClient.Cluster.RequestAsync<FetchResponse>(
             leader, ConnectionUse.Calls, ApiKey.Fetch, request, cancellation);
         var data = response.Message.Responses.SelectMany(fetched => fetched.Partitions).FirstOrDefault();
         var error = data?.ErrorCode ?? response.Message.ErrorCode;

@@ -5,25 +5,27 @@ namespace Milena.Operations.Mirrors.Positions;
 /// <summary>A high watermark and a last stable offset.</summary>
 internal readonly record struct LogEnds(long End, long Stable)
 {
-    /// <summary>Stands for the ends of a source's partition that has no leader. No log reaches them.</summary>
+    /// <summary>The sentinel for a source partition without a leader. No real log reaches these offsets.</summary>
     public static LogEnds Unknown { get; } = new(long.MaxValue, long.MaxValue);
 
     public bool Covers(LogEnds required) => End >= required.End && Stable >= required.Stable;
 }
 
 /// <summary>
-/// Holds the positions of one reader back until the results that it had written by then have arrived. No I/O.
+/// Queues an application's input positions, and releases each one when the output (results) written up to that position
+/// has been mirrored. Performs no I/O.
 /// </summary>
 /// <typeparam name="T">A position in all of the reader's inputs.</typeparam>
 internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
     where T : class
 {
     /// <summary>
-    /// Beyond this many, every second position is dropped. A reader then repeats more records, and skips none.
+    /// At this queue length, every second position is dropped. The application may then reprocess more records after a
+    /// cutover, but never skips any.
     /// </summary>
     internal const int MaxPending = 64;
 
-    /// <summary>The oldest comes first.</summary>
+    /// <summary>The waiting positions, oldest first, each with the output offsets that it waits for.</summary>
     private List<(T Position, IReadOnlyDictionary<TopicPartition, LogEnds> Results)> _pending = [];
 
     /// <summary>The newest position whose results have arrived; null if none has yet.</summary>
@@ -31,7 +33,7 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
 
     public bool IsPending => _pending.Count > 0;
 
-    /// <summary>What the newest position waits for.</summary>
+    /// <summary>The output offsets that the newest position waits for.</summary>
     public IReadOnlyDictionary<TopicPartition, LogEnds> Newest =>
         IsPending ? _pending[^1].Results : new Dictionary<TopicPartition, LogEnds>();
 
@@ -42,7 +44,7 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
     public bool IsReleased(T position) => !IsPending && Released is not null && areEqual(Released, position);
 
     /// <param name="results">
-    /// The ends that this cluster lacks of the reader's outputs. They must be read after the position.
+    /// The end offsets of output partitions that are not fully mirrored. Read them after reading the position.
     /// </param>
     public void Add(T position, IReadOnlyDictionary<TopicPartition, LogEnds> results)
     {
@@ -53,7 +55,7 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
 
         if (IsPending && areEqual(_pending[^1].Position, position))
         {
-            // Each reading covers all results of the position, so the lower one holds for each partition.
+            // The position is unchanged, so both readings cover all its output. Keep the lower offset per partition.
             var earlier = _pending[^1].Results;
             results = results.Where(result => earlier.ContainsKey(result.Key)).ToDictionary(
                 result => result.Key,
@@ -68,7 +70,7 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
         _pending.Add((position, results));
     }
 
-    /// <summary>Lets the positions that wait for these partitions wait at least for these ends.</summary>
+    /// <summary>Raises the offsets that pending positions wait for to at least the given end offsets.</summary>
     public void Postpone(IReadOnlyDictionary<TopicPartition, long> ends)
     {
         for (var index = 0; index < _pending.Count && ends.Count > 0; index++)
@@ -81,7 +83,7 @@ internal sealed class PendingPositions<T>(Func<T, T, bool> areEqual)
     }
 
     /// <param name="arrived">
-    /// How far the source's records are in this cluster. A partition that is left out has none.
+    /// The offsets up to which records are mirrored. A missing partition counts as empty.
     /// </param>
     public void Release(IReadOnlyDictionary<TopicPartition, LogEnds> arrived)
     {

@@ -6,7 +6,7 @@ namespace Milena.Operations.Mirrors.Positions;
 /// Below this offset both clusters are known to have the same records. Unbounded while the partition follows.
 /// </param>
 /// <param name="HasFlowedBack">
-/// Whether records have flowed to the source. The clusters may then share more than this node knows.
+/// Whether failback has started. The clusters may then have more records in common than this node knows.
 /// </param>
 internal readonly record struct PartitionBounds(long Start, long SharedEnd, bool HasFlowedBack = false);
 
@@ -15,8 +15,8 @@ internal static class PositionRule
 {
     /// <summary>The offset to store here for a reader of the source.</summary>
     /// <param name="source">The reader's offset at the source.</param>
-    /// <param name="released">Its newest offset whose results have arrived; null if none is known.</param>
-    /// <param name="stored">Its offset here; null for none.</param>
+    /// <param name="released">The reader's newest offset whose output is mirrored; null if unknown.</param>
+    /// <param name="stored">The reader's offset in the local cluster, if any.</param>
     public static long Choose(long source, long? released, long? stored, PartitionBounds bounds)
     {
         // An offset below the log start would trigger the reader's reset policy, which may skip to the end.
@@ -26,13 +26,13 @@ internal static class PositionRule
             return Math.Min(processed, bounds.SharedEnd);
         }
 
-        // The source's offset may be this cluster's own, which has flowed back. Its results are here, whatever the
-        // source has lost.
+        // The source's offset may be a local offset that failback copied there. The output for that offset exists
+        // locally even if the source lost it, so do not move below the offset that both clusters have reached.
         return Math.Max(Math.Min(processed, bounds.SharedEnd), Math.Min(source, stored ?? 0));
     }
 
     /// <summary>Where a reader continues in a partition that gets no more records of the source.</summary>
-    /// <param name="stored">Its offset here; null for none.</param>
+    /// <param name="stored">The reader's offset in the local cluster, if any.</param>
     public static long AtSwitch(long? stored, PartitionBounds bounds) =>
         Math.Min(stored ?? bounds.Start, bounds.SharedEnd);
 }

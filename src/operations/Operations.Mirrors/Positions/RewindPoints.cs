@@ -4,30 +4,31 @@ using Offsets = System.Collections.Generic.IReadOnlyDictionary<Milena.Model.Topi
 namespace Milena.Operations.Mirrors.Positions;
 
 /// <summary>
-/// Finds the newest position in an application's inputs from which it needs no record of its repartition topics. No
-/// I/O.
+/// Finds the newest input position from which an application can restart without needing any existing record of its
+/// repartition topics. Performs no I/O.
 /// </summary>
 /// <remarks>
-/// Each point has read the repartition topics up to their ends at the point before. A record passes each topic at most
-/// once, so with N topics, all results of the inputs from N points ago have arrived.
+/// A new point is recorded once the application has consumed its repartition topics up to the previous point's end
+/// offsets. So between two points, every record in flight passes at least one repartition topic. A record passes each
+/// topic at most once, so with N topics, the input from N points ago is fully processed and its output is mirrored.
 /// </remarks>
 internal sealed class RewindPoints
 {
-    /// <summary>The oldest comes first.</summary>
+    /// <summary>The recorded points, oldest first.</summary>
     private readonly List<(Offsets Position, IReadOnlyDictionary<TopicPartition, long> Ends)> _points = [];
 
-    /// <summary>Null until enough positions were released.</summary>
+    /// <summary>The newest safe restart position; null until enough points have been recorded.</summary>
     public Offsets? Safe { get; private set; }
 
     /// <param name="released">A position whose results have arrived.</param>
     /// <param name="ends">
-    /// The ends of the repartition topics that it reads. They must be read after it was released.
+    /// The end offsets of the application's repartition topics, read after the position was released.
     /// </param>
     public void Add(Offsets released, IReadOnlyDictionary<TopicPartition, long> ends)
     {
         var topicCount = ends.Keys.Select(partition => partition.Topic).Distinct().Count();
 
-        // A position without lag follows itself, and so is safe at once.
+        // A position without lag has consumed its own end offsets. It is added N + 1 times, and so is safe at once.
         for (var added = 0; added <= topicCount; added++)
         {
             if (_points.Count > 0 && !HasRead(_points[^1].Ends))

@@ -6,8 +6,8 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Services;
 
 /// <summary>
-/// Keeps a stopped copy of each connector of the source, with its offsets, and releases it when the original has
-/// stopped.
+/// Maintains a stopped local copy of each source connector, including its offsets. The copy is marked as ready to run
+/// once the original has stopped.
 /// </summary>
 /// <remarks>
 /// A copy has the mark <c>STATE:HASH:MIRROR</c> among its settings until it is started. The hash is of the settings as
@@ -21,15 +21,15 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private const string Held = "held";
     private const string Ready = "ready";
 
-    /// <summary>Begins the mirror's marks for the connectors that it has created.</summary>
+    /// <summary>The prefix of the mirror's metadata keys that record which connectors it has created.</summary>
     private const string CopiedMarkPrefix = "connector:";
 
-    /// <summary>A worker of this cluster, for supervisors on nodes without one.</summary>
+    /// <summary>The setting with the URL of a local Connect worker, for nodes that do not run one.</summary>
     private const string OwnUrl = "connect.own.url";
 
     /// <summary>
-    /// A worker checks settings by logging in to the connector's database, which must not get a wrong password every
-    /// few seconds.
+    /// The delay before rejected settings are sent again. A worker validates settings by logging in to the connector's
+    /// database, which must not receive a wrong password every few seconds.
     /// </summary>
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMinutes(1);
 
@@ -48,16 +48,16 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     {
         _own ??= OpenLocalWorker(context);
         var source = CreateSourceService(context);
-        var own = CreateLocalService(_own);
+        var localWorker = CreateLocalService(_own);
         var originals = await ListedConnector.ListAsync(source, cancellation);
-        var copies = await ListedConnector.ListAsync(own, cancellation);
+        var copies = await ListedConnector.ListAsync(localWorker, cancellation);
         var notes = new List<MirrorNote>();
         foreach (var original in originals.Values.OrderBy(original => original.Name, StringComparer.Ordinal))
         {
             var copy = copies.GetValueOrDefault(original.Name);
             try
             {
-                if (await CopyConnectorAsync(context, original, copy, source, own, cancellation) is { } note)
+                if (await CopyConnectorAsync(context, original, copy, source, localWorker, cancellation) is { } note)
                 {
                     notes.Add(note);
                 }
@@ -92,7 +92,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     }
 
     /// <summary>
-    /// A source connector that is idle now would write its next records to the source, after the cutover.
+    /// Rejects the cutover while a source connector for these topics is not stopped. Even an idle connector would
+    /// write its next records to the source cluster after the cutover.
     /// </summary>
     public async Task FinishAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
@@ -121,12 +122,12 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
 
         await ReleaseAllAsync(context, cancellation);
-        var own = CreateLocalService(_own);
-        foreach (var copy in (await ListedConnector.ListAsync(own, cancellation)).Values)
+        var localWorker = CreateLocalService(_own);
+        foreach (var copy in (await ListedConnector.ListAsync(localWorker, cancellation)).Values)
         {
             if (ParseMark(copy, context) is not null && _offsets.TryGetValue(copy.Name, out var offsets))
             {
-                await offsets.AdvanceSinkAsync(context, own, cancellation);
+                await offsets.AdvanceSinkAsync(context, localWorker, cancellation);
             }
         }
     }
@@ -138,7 +139,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     }
 
     /// <summary>
-    /// Leaders report compaction gaps only until the cutover, and may have copied one since the last round.
+    /// Rechecks all pending offsets before the cutover. A leader may have seen a compacted range since the last copy
+    /// pass, and stops reporting such ranges after the cutover.
     /// </summary>
     private Task ReleaseAllAsync(MirrorContext context, CancellationToken cancellation) =>
         Task.WhenAll(_offsets.Values.Select(offsets => offsets.ReleaseAsync(context, cancellation)));
@@ -195,7 +197,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         ListedConnector original,
         ListedConnector? copy,
         JsonService source,
-        JsonService own,
+        JsonService localWorker,
         CancellationToken cancellation)
     {
         var name = original.Name;
@@ -207,14 +209,14 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
         if (copy is null && context.Marks.ContainsKey(CopiedMarkPrefix + name))
         {
-            // Its offsets are kept, and may be further than the source's.
+            // A deleted connector keeps its local offsets, which may be ahead of the source's.
             return new(name, "It was deleted here, and is not copied again.");
         }
 
         var isChangedHere = copy is not null && copy.Hash != mark!.Value.Hash;
         if (copy is null || (!isChangedHere && copy.Hash != original.Hash))
         {
-            await WriteSettingsAsync(context, original, isNew: copy is null, own, cancellation);
+            await WriteSettingsAsync(context, original, isNew: copy is null, localWorker, cancellation);
             mark = (Held, original.Hash);
         }
 
@@ -227,13 +229,13 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         var (state, copiedHash) = mark!.Value;
         if (!original.IsStopped)
         {
-            // Before anything else that may fail.
+            // The original is running, so mark the copy as held before doing anything that could fail.
             await SetStateAsync(Held);
         }
 
         var offsets = _offsets.GetValueOrDefault(name) ?? new();
         _offsets[name] = offsets;
-        var obstacle = await offsets.CopyAsync(context, original, source, own, cancellation);
+        var obstacle = await offsets.CopyAsync(context, original, source, localWorker, cancellation);
         await SetStateAsync(obstacle is null ? Ready : Held);
         var text = obstacle is null
             ? $"It is ready, with its last offsets: milena connect resume {name}"
@@ -250,14 +252,14 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             if (state != next)
             {
                 var change = new JsonObject { [ListedConnector.MarkSetting] = $"{next}:{copiedHash}:{context.Name}" };
-                await own.SendAsync(HttpMethod.Patch, $"{original.Path}/config", change, cancellation);
+                await localWorker.SendAsync(HttpMethod.Patch, $"{original.Path}/config", change, cancellation);
                 state = next;
             }
         }
     }
 
     private async Task WriteSettingsAsync(
-        MirrorContext context, ListedConnector original, bool isNew, JsonService own, CancellationToken cancellation)
+        MirrorContext context, ListedConnector original, bool isNew, JsonService localWorker, CancellationToken cancellation)
     {
         if (original.Settings.Values.Contains("[hidden]"))
         {
@@ -283,11 +285,11 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
                     ["config"] = settings,
                     ["initial_state"] = "STOPPED",
                 };
-                await own.SendAsync(HttpMethod.Post, "connectors", connector, cancellation);
+                await localWorker.SendAsync(HttpMethod.Post, "connectors", connector, cancellation);
                 return;
             }
 
-            var before = await own.GetAsync($"{original.Path}/config", cancellation) as JsonObject ?? [];
+            var before = await localWorker.GetAsync($"{original.Path}/config", cancellation) as JsonObject ?? [];
             var removedKeys = before.Select(pair => pair.Key).Except(settings.Select(setting => setting.Key)).ToList();
             foreach (var key in removedKeys)
             {
@@ -295,7 +297,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             }
 
             // Not PUT, which would create and start the connector if a user has just deleted it.
-            await own.SendAsync(HttpMethod.Patch, $"{original.Path}/config", settings, cancellation);
+            await localWorker.SendAsync(HttpMethod.Patch, $"{original.Path}/config", settings, cancellation);
         }
         catch (ServiceException e) when (e.Code == 400)
         {
@@ -304,11 +306,11 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         }
     }
 
-    /// <summary>Workers quote settings in their messages.</summary>
+    /// <summary>Builds the status message for an error. Hides secrets, because workers quote settings in errors.</summary>
     private static string DescribeError(ServiceException error, ListedConnector original, ListedConnector? copy)
     {
-        // The second text is that of Kafka's worker, and of Milena's up to 0.3.0. The status does not tell this error
-        // from others.
+        // The HTTP status does not identify a missing class, so match the message. The second wording is used by Kafka
+        // Connect and by Milena up to 0.3.0.
         if (error.Message.StartsWith("No connector class named", StringComparison.Ordinal)
             || error.Message.StartsWith("Failed to find any class", StringComparison.Ordinal))
         {

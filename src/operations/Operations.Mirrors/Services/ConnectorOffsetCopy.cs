@@ -15,11 +15,12 @@ internal sealed class ConnectorOffsetCopy
 
     /// <summary>
     /// Workers report a connector as stopped before its tasks have stored their last offsets, and give them 5 s for
-    /// that. So offsets must rest for this many times <c>switch.quiet.ms</c>, 10 s by default.
+    /// that. So offsets count as final only after staying unchanged for this multiple of <c>switch.quiet.ms</c>, which
+    /// gives 10 s by default.
     /// </summary>
     private const int QuietFactor = 5;
 
-    /// <summary>A source connector's offsets, which wait for the records that it had written by then.</summary>
+    /// <summary>A source connector's offsets, each waiting until the records produced before it are mirrored.</summary>
     private readonly PendingPositions<Dictionary<string, string>> _positions = new(AreOffsetsEqual);
 
     /// <summary>The offsets of a stopped connector, and since when they are unchanged.</summary>
@@ -28,7 +29,7 @@ internal sealed class ConnectorOffsetCopy
     /// <summary>A sink and its offsets at the source, as they were last read.</summary>
     private (ListedConnector Original, Dictionary<string, string> Offsets)? _sink;
 
-    /// <returns>What the connector waits for before it may run here; null for nothing.</returns>
+    /// <returns>The reason why the local copy may not run yet; null if it is ready.</returns>
     public async Task<string?> CopyAsync(
         MirrorContext context,
         ListedConnector original,
@@ -73,10 +74,11 @@ internal sealed class ConnectorOffsetCopy
     }
 
     /// <summary>
-    /// Moves a sink past the records that have arrived since the last round, as far as the original had written them.
+    /// Advances a sink's local offsets over newly mirrored records that the original sink has already written.
     /// </summary>
     /// <remarks>
-    /// The end of that round may lie inside an object of the sink, whose records it would store again under a new name.
+    /// The previously copied offset may lie in the middle of an object that the sink stored. Resuming there would
+    /// store those records again under a new object name.
     /// </remarks>
     public async Task AdvanceSinkAsync(MirrorContext context, JsonService own, CancellationToken cancellation)
     {
@@ -115,23 +117,23 @@ internal sealed class ConnectorOffsetCopy
         Dictionary<string, string> offsets,
         CancellationToken cancellation)
     {
-        // A worker forgets a connector's topics when it is deleted, and keeps its offsets. Their records may then be in
-        // any topic.
+        // Deleting a connector clears its topic list but keeps its offsets. If there are offsets but no topics, the
+        // connector may have written to any topic.
         var knownOutputs = outputTopics is [] && offsets.Count > 0 ? null : outputTopics;
         var backlog = await Backlog.ReadAsync(context, knownOutputs, cancellation);
         _positions.Add(offsets, backlog.ToDictionary(missing => missing.Partition, missing => missing.Required));
         await ReleaseAsync(context, cancellation);
         if (backlog.Where(missing => missing.IsLost && missing.Required != LogEnds.Unknown)
-            .Min(missing => missing.Partition.Topic) is { } left)
+            .Min(missing => missing.Partition.Topic) is { } topicWithLostRecords)
         {
             return (_positions.Released,
-                $"The source has records in {left} that came too late for the cutover, so its offsets there are not taken. "
+                $"The source has records in {topicWithLostRecords} that came too late for the cutover, so its offsets there are not taken. "
                     + $"To continue from those that were copied last, unset {ListedConnector.MarkSetting}.");
         }
 
         var mirrored = context.Topics.Select(topic => topic.Name).ToHashSet();
         var following = context.Topics.Where(
-            topic => !IsWritableHere(topic) && outputTopics?.Contains(topic.Name) != false).ToList();
+            topic => !IsWritableHere(topic) && (outputTopics is null || outputTopics.Contains(topic.Name))).ToList();
         var obstacles = new List<string>();
         if (backlog.Find(missing => !mirrored.Contains(missing.Partition.Topic)) is { } unmirrored)
         {
@@ -182,7 +184,7 @@ internal sealed class ConnectorOffsetCopy
         var isBehind = false;
         foreach (var (key, partition, offset) in positions)
         {
-            // What the source got after a cutover is not what this cluster has at these offsets.
+            // Cap the offset, because after a cutover the same offsets hold different records in the two clusters.
             var common = Math.Min(
                 offset,
                 context.CommonEnds(topics[partition.Topic])?.ElementAtOrDefault(partition.Partition) ?? long.MaxValue);
@@ -205,9 +207,9 @@ internal sealed class ConnectorOffsetCopy
     }
 
     private static async Task WriteOffsetsAsync(
-        ListedConnector original, JsonService own, Dictionary<string, string> wanted, CancellationToken cancellation)
+        ListedConnector original, JsonService localWorker, Dictionary<string, string> wanted, CancellationToken cancellation)
     {
-        var current = await original.ReadOffsetsAsync(own, cancellation);
+        var current = await original.ReadOffsetsAsync(localWorker, cancellation);
         JsonArray changes =
         [
             .. wanted.Keys.Union(current.Keys)
@@ -221,7 +223,7 @@ internal sealed class ConnectorOffsetCopy
         ];
         if (changes.Count > 0)
         {
-            await own.SendAsync(
+            await localWorker.SendAsync(
                 HttpMethod.Patch,
                 $"{original.Path}/offsets?mirror=true",
                 new JsonObject { ["offsets"] = changes },

@@ -6,7 +6,7 @@ namespace Milena.Operations.Mirrors.Services;
 
 /// <summary>
 /// Copies <see cref="TopicForks"/> ahead of the records, in both directions, so that sinks see the same offsets in both
-/// clusters.
+/// clusters. A fork is the point at which a forced cutover made a topic's log diverge from its source.
 /// </summary>
 internal static class ForkCopy
 {
@@ -14,14 +14,14 @@ internal static class ForkCopy
     public static IEnumerable<KeyValuePair<string, string>> SettingsOf(TopicForks forks) =>
         forks.All.IsEmpty ? [] : [KeyValuePair.Create(TopicForks.Setting, forks.ToString())];
 
-    /// <summary>Adds the new forks of the source. None is removed: sinks here may have stored its offsets.</summary>
+    /// <summary>Adds the source's new forks. Never removes one, because local sinks may have offsets based on it.</summary>
     public static async Task<List<MirrorNote>> FollowAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var source = await context.Source.Admin.DescribeForksAsync(topics.Select(topic => topic.Name), cancellation);
-        var own = await context.Own.Admin.DescribeForksAsync(source.Succeeded, cancellation);
+        var localForks = await context.Own.Admin.DescribeForksAsync(source.Succeeded, cancellation);
         var notes = new List<MirrorNote>();
-        foreach (var (topic, forks) in own.Values)
+        foreach (var (topic, forks) in localForks.Values)
         {
             await AddForksAsync(context.Own.Admin, topic, forks, source[topic], cancellation);
             if (IsMissingForks(source[topic], forks))
@@ -38,12 +38,12 @@ internal static class ForkCopy
     }
 
     /// <summary>
-    /// Comes before records flow back. A source that denies or does not know the setting still gets the records.
+    /// Copies local forks to the source before failback. Failback continues even if the source rejects the setting.
     /// </summary>
     public static async Task ReturnAsync(MirrorContext context, string topic, CancellationToken cancellation)
     {
-        var own = (await context.Own.Admin.DescribeForksAsync([topic], cancellation))[topic];
-        if (own.All.IsEmpty)
+        var localForks = (await context.Own.Admin.DescribeForksAsync([topic], cancellation))[topic];
+        if (localForks.All.IsEmpty)
         {
             return;
         }
@@ -51,11 +51,11 @@ internal static class ForkCopy
         try
         {
             var source = (await context.Source.Admin.DescribeForksAsync([topic], cancellation))[topic];
-            await AddForksAsync(context.Source.Admin, topic, source, own, cancellation);
+            await AddForksAsync(context.Source.Admin, topic, source, localForks, cancellation);
         }
         catch (ClientException e) when (!e.IsRetriable)
         {
-            // The status has a note on it once the topic follows again.
+            // Logging is enough: the mirror's status reports the missing forks once the topic follows again.
             MirrorLog.ForksNotReturned(context.Log, context.Name, topic, context.Settings.Hide(e.Message));
         }
     }

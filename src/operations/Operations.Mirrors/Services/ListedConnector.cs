@@ -6,25 +6,25 @@ using Milena.Operations.Services;
 namespace Milena.Operations.Mirrors.Services;
 
 /// <summary>A connector as a worker lists it.</summary>
-/// <param name="Settings">Without the mark of a mirror.</param>
-/// <param name="Mark">The mark of a mirror; null if it has none.</param>
+/// <param name="Settings">The connector's settings, excluding <see cref="MarkSetting"/>.</param>
+/// <param name="Mark">The value of <see cref="MarkSetting"/>, if set.</param>
 /// <param name="IsStopped">
-/// Whether neither it nor any of its tasks runs. A paused connector is not stopped: it has not stored its offsets.
+/// Whether the connector and all its tasks are stopped. A paused connector does not count: it has not stored its offsets.
 /// </param>
 internal sealed record ListedConnector(
     string Name, bool IsSink, IReadOnlyDictionary<string, string?> Settings, string? Mark, bool IsStopped)
 {
     /// <summary>
-    /// The setting with which a mirror marks its copies. Workers know it, and hide it as they do passwords: it is a
-    /// hash of them.
+    /// The setting that marks a connector as a mirror's copy. Workers hide its value, because it contains a hash of
+    /// all settings, including passwords.
     /// </summary>
     public const string MarkSetting = "milena.mirror.token";
 
     public string Path => $"connectors/{Uri.EscapeDataString(Name)}";
 
-    /// <summary>Tells whether settings have changed, without keeping them.</summary>
+    /// <summary>A hash of the settings, used to detect changes without storing them.</summary>
     public string Hash =>
-        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToJson(null).ToJsonString())));
+        Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(ToJson(mark: null).ToJsonString())));
 
     public static async Task<Dictionary<string, ListedConnector>> ListAsync(
         JsonService worker, CancellationToken cancellation)
@@ -43,7 +43,7 @@ internal sealed record ListedConnector(
             .Concat(mark is null ? [] : [new(MarkSetting, mark)])
             .Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
 
-    /// <summary>Its offsets by partition, both as JSON whose members are in one order on every worker.</summary>
+    /// <summary>Reads the offsets by partition. Keys and values are sorted JSON, comparable across workers.</summary>
     public async Task<Dictionary<string, string>> ReadOffsetsAsync(JsonService worker, CancellationToken cancellation)
     {
         var response = await worker.GetAsync($"{Path}/offsets", cancellation);
@@ -54,7 +54,7 @@ internal sealed record ListedConnector(
             .ToDictionary(group => group.Key, group => ToSortedJson(group.Last()!["offset"]));
     }
 
-    /// <summary>The topics that it has written or read; null if the worker does not track them.</summary>
+    /// <summary>Reads the topics that the connector has used; null if the worker does not track them.</summary>
     public async Task<IReadOnlyList<string>?> ReadTopicsAsync(JsonService worker, CancellationToken cancellation)
     {
         try

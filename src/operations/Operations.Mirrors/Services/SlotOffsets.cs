@@ -3,12 +3,12 @@ using System.Text.Json.Nodes;
 namespace Milena.Operations.Mirrors.Services;
 
 /// <summary>
-/// Keeps the copy of a connector for PostgreSQL from skipping to its replication slot after a failover. No I/O.
+/// Prevents a copied PostgreSQL connector from silently skipping ahead to its replication slot after a failover.
 /// </summary>
 /// <remarks>
-/// The original confirms changes to the slot once the source has them, so the slot may be beyond records that never
-/// arrived. The connector accepts a slot that is ahead of an offset of Debezium. With <c>leads_slot</c>, it fails or
-/// reads all rows again.
+/// The original connector advances the slot once the source cluster has the changes, so the slot may be past records
+/// that were never mirrored. The connector normally accepts a slot that is ahead of a Debezium offset. If the offset has
+/// the <c>leads_slot</c> flag, the connector instead fails or reads all rows again.
 /// </remarks>
 internal static class SlotOffsets
 {
@@ -16,7 +16,7 @@ internal static class SlotOffsets
     private const string LeadsSlot = "leads_slot";
 
     /// <param name="offsets">Offsets that may be older than the original's last ones.</param>
-    /// <returns>The same offsets for any other connector.</returns>
+    /// <returns>The flagged offsets for a PostgreSQL connector; the unchanged offsets for any other.</returns>
     public static Dictionary<string, string> Guard(ListedConnector original, Dictionary<string, string> offsets)
     {
         var className = original.Settings.GetValueOrDefault("connector.class")?.Split('.')[^1];

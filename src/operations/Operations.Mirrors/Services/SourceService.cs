@@ -7,14 +7,14 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors.Services;
 
 /// <summary>
-/// Connects to an HTTP service that the settings of a mirror name. Nothing of this node's identity is used there.
+/// Connects to an HTTP service named in a mirror's settings. The node's own credentials are never sent to it.
 /// </summary>
 public static class SourceService
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
-    /// <param name="url">A user and a password in it become a basic login.</param>
+    /// <param name="url">The service URL. Credentials in the URL are sent with basic authentication.</param>
     /// <returns>
     /// A client whose base address has no login. For TLS it has the mirror's trust store and key store, if there are
     /// any.
@@ -42,7 +42,7 @@ public static class SourceService
     }
 
     /// <summary>
-    /// Reads the certificates with the first request, so that a file that is missing on this node fails requests alone.
+    /// Loads certificates on the first request, so that a missing file fails requests instead of client creation.
     /// </summary>
     private sealed class Handler(MirrorSettings settings) : HttpMessageHandler
     {
