@@ -7,14 +7,14 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors;
 
 /// <summary>
-/// Carries one cutover from whatever state its topics have to its end: all are switched, or all follow again with a
-/// note.
+/// Drives one cutover from its current state to completion. Either all its topics are cut over, or all return to
+/// following the source, with a note that explains the failure.
 /// </summary>
 /// <remarks>
 /// Each step is a compare-and-set at the controller. After a failure, <see cref="RunAsync"/> may be called again.
 /// </remarks>
 /// <param name="id">The <see cref="MirrorMarks.Switch"/> of the topics.</param>
-/// <param name="finishing">Held during the final round, of which a mirror has one at a time.</param>
+/// <param name="finishing">Ensures that only one cutover of a mirror runs its final copy pass (round) at a time.</param>
 internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<CopierRun> copiers, SemaphoreSlim finishing)
 {
     private const int MaxListedTopics = 5;
@@ -22,11 +22,11 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The least time for sealing and the final round, however short the operator's timeout for the records is.
+    /// The minimum time allowed for sealing and the final round, even if the operator's catch-up timeout is shorter.
     /// </summary>
     private static readonly TimeSpan MinSealTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long a forced cutover waits for a sign of the source, and then for the copiers.</summary>
+    /// <summary>How long a forced cutover waits for the source to respond, and then for the copiers.</summary>
     private static readonly (TimeSpan Source, TimeSpan Copiers) ForcedLimits =
         (TimeSpan.FromSeconds(2), ResponseTimeout.FromSeconds(10));
 
@@ -53,7 +53,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             {
                 if (IsCurrent(topics))
                 {
-                    // The note stays until the next cutover, so it needs its time.
+                    // Include the time, because the note remains visible until the next cutover.
                     var note = $"The cutover failed at {link.Time.GetUtcNow():u}. {error.Message}";
                     await context.MoveAsync(topics, MirrorState.Following, note, stopping);
                     MirrorLog.NotSwitched(
@@ -99,7 +99,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     private async Task CatchUpAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken stopping)
     {
         var began = link.Time.GetTimestamp();
-        var quiet = context.Settings.SwitchQuiet;
+        var quietPeriod = context.Settings.SwitchQuiet;
         SourceEnds? last = null;
         var unchangedSince = began;
         long? movingSince = null;
@@ -119,21 +119,21 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 last = ends;
                 if (moved.Count > 0)
                 {
-                    // The last records of writers that were just stopped may still arrive. Only lasting movement means
-                    // writers.
+                    // Records from producers that were just stopped may still arrive. Assume active producers only if
+                    // the end offsets still change after a whole quiet period.
                     movingSince ??= unchangedSince;
-                    if (link.Time.GetElapsedTime(movingSince.Value, unchangedSince) >= quiet)
+                    if (link.Time.GetElapsedTime(movingSince.Value, unchangedSince) >= quietPeriod)
                     {
                         throw new MirrorRejectedException(DescribeActiveWriters(moved));
                     }
                 }
 
-                if (link.Time.GetElapsedTime(unchangedSince, requestedAt) >= quiet)
+                if (link.Time.GetElapsedTime(unchangedSince, requestedAt) >= quietPeriod)
                 {
                     obstacle = ends.DifferenceTo(await ReadProgressAsync(context, topics, stopping));
                     if (obstacle is null)
                     {
-                        await context.MoveAsync(topics, MirrorState.Sealing, null, stopping);
+                        await context.MoveAsync(topics, MirrorState.Sealing, note: null, stopping);
                         return;
                     }
                 }
@@ -163,12 +163,12 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         {
             try
             {
-                var ended = await ReadProgressAsync(context, topics, limit.Token);
-                if (IsSealed(ended))
+                var sealedTopics = await ReadProgressAsync(context, topics, limit.Token);
+                if (IsSealed(sealedTopics))
                 {
                     obstacle = "The last round of copying takes too long. Try again with a longer --wait.";
                     await RunWithCopiersPausedAsync(
-                        interrupt: false, () => RunFinalRoundAsync(topics, ended, limit.Token), limit.Token);
+                        interrupt: false, () => RunFinalRoundAsync(topics, sealedTopics, limit.Token), limit.Token);
                     return;
                 }
             }
@@ -186,9 +186,9 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         throw new MirrorRejectedException(obstacle);
     }
 
-    /// <param name="ended">The topics with their final ends.</param>
+    /// <param name="sealedTopics">The topics with their final ends.</param>
     private async Task RunFinalRoundAsync(
-        List<MirrorTopic> topics, List<MirrorTopic> ended, CancellationToken cancellation)
+        List<MirrorTopic> topics, List<MirrorTopic> sealedTopics, CancellationToken cancellation)
     {
         if (link.FindContext() is not { } context || !IsCurrent(topics))
         {
@@ -196,14 +196,14 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         }
 
         var before = await SourceEnds.ReadAsync(context, topics, cancellation);
-        if (before.DifferenceTo(ended) is not null)
+        if (before.DifferenceTo(sealedTopics) is not null)
         {
             throw new MirrorRejectedException(DescribeActiveWriters(topics.Select(topic => topic.Name)));
         }
 
         foreach (var run in copiers)
         {
-            await run.Copier.FinishAsync(link.FindContext() ?? context, ended, cancellation);
+            await run.Copier.FinishAsync(link.FindContext() ?? context, sealedTopics, cancellation);
         }
 
         // Nothing can fence writers at the source, so its end offsets are checked again as late as possible.
@@ -213,23 +213,24 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             throw new MirrorRejectedException(DescribeActiveWriters(moved));
         }
 
-        await OpenForWritesAsync(context, ended, _ => null, cancellation);
+        await OpenForWritesAsync(context, sealedTopics, _ => null, cancellation);
     }
 
     /// <summary>
-    /// Has no time limit, because it cannot be undone: a partition without a leader could not take writes anyway.
+    /// Runs a forced cutover. Sealing has no timeout, because a forced cutover cannot be undone, and a partition that
+    /// lacks a leader could not accept writes anyway.
     /// </summary>
     private async Task ForceCutoverAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken stopping)
     {
-        var ended = await ReadProgressAsync(context, topics, stopping);
-        if (!IsSealed(ended))
+        var sealedTopics = await ReadProgressAsync(context, topics, stopping);
+        if (!IsSealed(sealedTopics))
         {
             await Task.Delay(PollInterval, link.Time, stopping);
             return;
         }
 
         var storeError = await TryRunWithTimeoutAsync(
-            limit => ForcedEnds.StoreAsync(context, ended, limit), MinSealTimeout, stopping);
+            limit => ForcedEnds.StoreAsync(context, sealedTopics, limit), MinSealTimeout, stopping);
         var abortsWarning = storeError is null ? "" : $" Which transactions were aborted is not known: {storeError}";
         var found = await MirrorDrill.FindGapsAsync(
             context.Own, context.Name, await ReadProgressAsync(context, topics, stopping), stopping);
@@ -241,10 +242,10 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             if (link.FindContext() is { } current && IsCurrent(topics))
             {
                 var failure = $"{abortsWarning} {found.Warning}".TrimEnd()
-                    + await TryFinishAsync(current, ended, stopping);
+                    + await TryFinishAsync(current, sealedTopics, stopping);
                 await OpenForWritesAsync(
                     current,
-                    ended,
+                    sealedTopics,
                     topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}",
                     stopping);
             }
@@ -253,7 +254,7 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
 
     /// <returns>Sentences about what the final round could not copy; empty if it copied all.</returns>
     private async Task<string> TryFinishAsync(
-        MirrorContext context, List<MirrorTopic> ended, CancellationToken stopping)
+        MirrorContext context, List<MirrorTopic> sealedTopics, CancellationToken stopping)
     {
         if (await TryRunWithTimeoutAsync(context.CheckSourceAsync, ForcedLimits.Source, stopping) is not null)
         {
@@ -267,14 +268,14 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         async Task<string> FinishWithoutSourceAsync(CopierRun run)
         {
             var reason = await TryRunWithTimeoutAsync(
-                limit => run.Copier.FinishAloneAsync(context, ended, limit), MinSealTimeout, stopping);
+                limit => run.Copier.FinishAloneAsync(context, sealedTopics, limit), MinSealTimeout, stopping);
             return reason is null ? "" : $" The {run.Copier.Kind} may be ahead of the records here: {reason}";
         }
 
         async Task<string> FinishWithSourceAsync(CopierRun run)
         {
             var reason = await TryRunWithTimeoutAsync(
-                limit => run.Copier.FinishAsync(context, ended, limit), ForcedLimits.Copiers, stopping);
+                limit => run.Copier.FinishAsync(context, sealedTopics, limit), ForcedLimits.Copiers, stopping);
             return reason is null ? "" : $" The {run.Copier.Kind} are as they were last copied: {reason}";
         }
     }
@@ -297,12 +298,12 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     }
 
     private async Task OpenForWritesAsync(
-        MirrorContext context, List<MirrorTopic> ended, Func<MirrorTopic, string?> note, CancellationToken cancellation)
+        MirrorContext context, List<MirrorTopic> sealedTopics, Func<MirrorTopic, string?> note, CancellationToken cancellation)
     {
-        // A pause would block the failback. It ends first, because that clears the note. The controller rejects it
-        // while all is paused.
+        // Resume paused topics, because a pause would block failback. Resuming clears a topic's note, so it must
+        // precede the state change. The controller rejects it while the whole mirror is paused.
         var paused = context.Topics.Where(topic => topic.IsPaused)
-            .IntersectBy(ended.Select(topic => topic.Id), topic => topic.Id)
+            .IntersectBy(sealedTopics.Select(topic => topic.Id), topic => topic.Id)
             .ToList();
         if (paused.Count > 0 && !context.Stored.IsPaused)
         {
@@ -312,8 +313,8 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
                 cancellation);
         }
 
-        await context.MoveAsync(ended.Select(WithEnds), MirrorState.Switched, cancellation);
-        MirrorLog.Switched(link.Log, link.Name, FormatTopicNames(ended.Select(topic => topic.Name)));
+        await context.MoveAsync(sealedTopics.Select(WithEnds), MirrorState.Switched, cancellation);
+        MirrorLog.Switched(link.Log, link.Name, FormatTopicNames(sealedTopics.Select(topic => topic.Name)));
 
         AlterMirrorRequest.AlteredTopic WithEnds(MirrorTopic topic)
         {
@@ -323,7 +324,10 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         }
     }
 
-    /// <summary>A round that had begun before the cutover would go on treating the topics as the source's.</summary>
+    /// <summary>
+    /// Runs work while no copier is active. A copier that started before the cutover would otherwise keep treating the
+    /// topics as following the source.
+    /// </summary>
     private async Task RunWithCopiersPausedAsync(bool interrupt, Func<Task> work, CancellationToken cancellation)
     {
         await finishing.WaitAsync(cancellation);

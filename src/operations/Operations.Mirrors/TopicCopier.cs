@@ -136,12 +136,12 @@ internal sealed class TopicCopier : IMirrorCopier
         List<MirrorNote> notes,
         CancellationToken cancellation)
     {
-        // The settings are read before the ids, so that those of a topic that was created again are never taken.
+        // Read the settings before the topic ids, so that the id check rules out the settings of a recreated topic.
         var settings = await context.Source.Admin.DescribeConfigsAsync(
             topics.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation);
         var described = await context.Source.Admin.DescribeTopicsAsync(
             topics.Select(topic => topic.Name), cancellation: cancellation);
-        var own = await context.Own.Admin.DescribeConfigsAsync(settings.Succeeded, cancellation: cancellation);
+        var localConfigs = await context.Own.Admin.DescribeConfigsAsync(settings.Succeeded, cancellation: cancellation);
         notes.AddRange(
             await ForkCopy.FollowAsync(context, [.. topics.Where(topic => !IsGone(topic, described))], cancellation));
         foreach (var topic in topics)
@@ -161,7 +161,7 @@ internal sealed class TopicCopier : IMirrorCopier
                         $"The source does not describe its partitions or settings. {error.Message}",
                         IsWarning: true));
             }
-            else if (own.Values.TryGetValue(resource, out var localSettings))
+            else if (localConfigs.Values.TryGetValue(resource, out var localSettings))
             {
                 await MarkLeaderEpochAsync(context, topic, GetMaxLeaderEpoch(described[topic.Name]), cancellation);
                 await AddPartitionsAsync(context, topic, described[topic.Name].Partitions.Count, notes, cancellation);
@@ -182,7 +182,7 @@ internal sealed class TopicCopier : IMirrorCopier
     private static int GetMaxLeaderEpoch(TopicDescription topic) =>
         topic.Partitions.Select(partition => partition.LeaderEpoch).Append(0).Max();
 
-    /// <summary>With the mark, the controller raises the topic's leader epochs above the source's.</summary>
+    /// <summary>Records the source's leader epoch, so that the controller raises the local epochs above it.</summary>
     private static async Task MarkLeaderEpochAsync(
         MirrorContext context, MirrorTopic topic, int sourceEpoch, CancellationToken cancellation)
     {
@@ -208,7 +208,7 @@ internal sealed class TopicCopier : IMirrorCopier
             + $"milena mirror switch {context.Name} {topic.Name} --now. To follow a new topic of that name, delete this one and resume it.";
         notes.Add(new MirrorNote(topic.Name, text, IsWarning: true));
 
-        // Without ids, leaders could not tell a new topic of that name from the old one.
+        // Halt mirroring if the source has no topic ids, because leaders could not detect a recreated topic.
         if (topic.SourceTopicId == Guid.Empty)
         {
             await context.ChangeAsync(

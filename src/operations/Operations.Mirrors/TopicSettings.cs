@@ -2,16 +2,16 @@ using Milena.Client;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>Which settings of a source's topic its mirror gets.</summary>
+/// <summary>Decides which settings of a source topic are copied to the mirrored topic.</summary>
 internal static class TopicSettings
 {
     /// <summary>
-    /// These decide which records stay and fit, so the source's values count even where they are its defaults.
+    /// Retention and size limits. They decide which records are kept, so even the source's default values are copied.
     /// </summary>
     private static readonly string[] AlwaysCopied =
         ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "max.message.bytes"];
 
-    /// <summary>These are about a cluster's own brokers and stores.</summary>
+    /// <summary>Settings that depend on a cluster's own brokers and storage, and are never copied.</summary>
     private static readonly string[] ClusterSpecific =
     [
         "min.insync.replicas",
@@ -41,18 +41,18 @@ internal static class TopicSettings
         [
             .. wanted.Where(
                 setting =>
-                    here.TryGetValue(setting.Key, out var own) && !EqualsIgnoringSpaces(own.Value, setting.Value))
+                    here.TryGetValue(setting.Key, out var local) && !EqualsIgnoringSpaces(local.Value, setting.Value))
                 .Select(setting => ConfigChange.Set(setting.Key, setting.Value)),
             .. here.Values.Where(
-                own => own.Source == ConfigSource.Topic
-                    && !ClusterSpecific.Contains(own.Name)
-                    && !wanted.ContainsKey(own.Name))
-                .Where(own => source.ContainsKey(own.Name))
-                .Select(own => ConfigChange.Reset(own.Name)),
+                local => local.Source == ConfigSource.Topic
+                    && !ClusterSpecific.Contains(local.Name)
+                    && !wanted.ContainsKey(local.Name))
+                .Where(local => source.ContainsKey(local.Name))
+                .Select(local => ConfigChange.Reset(local.Name)),
         ];
     }
 
-    /// <summary>The settings of the source's topic that do not hold here, each with the reason.</summary>
+    /// <summary>Describes the source topic's settings that are not copied, each with the reason.</summary>
     public static IEnumerable<string> DescribeUncopied(
         IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
     {

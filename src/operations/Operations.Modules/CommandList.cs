@@ -12,7 +12,7 @@ namespace Milena.Operations.Modules;
 /// <param name="version">What <c>--version</c> prints.</param>
 public sealed class CommandList(IReadOnlyList<NodeModule> modules, string version)
 {
-    /// <summary>Made on demand, because the start of a node needs none of them.</summary>
+    /// <summary>The commands. They are created lazily, because starting a node does not need them.</summary>
     public CommandTree Tree => field ??= new CommandTree(
         [
             .. modules.SelectMany(module => module.CreateCommands(modules)),
@@ -22,7 +22,7 @@ public sealed class CommandList(IReadOnlyList<NodeModule> modules, string versio
         ],
         new StartCommand(modules));
 
-    /// <param name="arguments">As the user typed them. Without a command they are those of <c>start</c>.</param>
+    /// <param name="arguments">The command line. If it names no command, <c>start</c> is assumed.</param>
     /// <returns>The program's exit code.</returns>
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {

@@ -11,7 +11,7 @@ using Milena.Host.Modules;
 namespace Milena.Operations.Modules;
 
 /// <summary>
-/// The commands for schema files, plug-ins and SQL. Those for plug-ins are there only with <see cref="ConnectModule"/>.
+/// Provides the schema file, plug-in and SQL commands. The plug-in commands require <see cref="ConnectModule"/>.
 /// </summary>
 public sealed class CommandsModule : NodeModule
 {

@@ -34,13 +34,14 @@ internal static class ConsoleClusters
                 Handler = new BasicLoginHandler(credentials, trusted),
                 User = login?.UserName,
                 IsReadOnly = isReadOnly,
-                // The exceptions from masks name users of this cluster. The same name may be another user there.
+                // Apply the masks to everyone. The exemptions name local users, and the same name may belong to a
+                // different user in another cluster.
                 Masks = settings.Masks?.Rules,
             };
         });
     }
 
-    /// <returns>Null for the certificates that the system trusts.</returns>
+    /// <returns>The trusted certificates, or null to use the system's trust store.</returns>
     private static X509Certificate2Collection? LoadTrustedCertificates(ClusterFile file)
     {
         try

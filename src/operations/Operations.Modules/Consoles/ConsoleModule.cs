@@ -3,7 +3,7 @@ using Milena.Host.Modules;
 
 namespace Milena.Operations.Modules.Consoles;
 
-/// <summary>The role <c>console</c>. It shows the services of the modules before it.</summary>
+/// <summary>The <c>console</c> role. The console shows the services of the modules registered before this one.</summary>
 public sealed class ConsoleModule : NodeModule
 {
     public static ServicePort Port { get; } =

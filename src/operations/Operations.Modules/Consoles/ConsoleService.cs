@@ -27,13 +27,13 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
     public override IEnumerable<string> Routes => _server?.Routes ?? [];
 
     /// <summary>
-    /// Loading checks the trust stores of other clusters, and logs the redirect URI that single sign-on needs.
+    /// Loads eagerly when startup must validate other clusters' trust stores or log the single sign-on redirect URI.
     /// </summary>
     protected override bool LoadsAtStart => settings.Clusters.Count > 0 || settings.Sso is not null;
 
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
-        var others = settings.Clusters.Select(file => ConsoleClusters.Of(file, settings, Connect)).ToList();
+        var otherClusters = settings.Clusters.Select(file => ConsoleClusters.Of(file, settings, Connect)).ToList();
         SsoOptions? sso = null;
         if (settings.Sso is not null)
         {
@@ -45,7 +45,7 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
                 Node.Time);
         }
 
-        _server = await ConsoleServer.BindAsync(listen, Node.Logs, Node.Http.Security, others, sso);
+        _server = await ConsoleServer.BindAsync(listen, Node.Logs, Node.Http.Security, otherClusters, sso);
         if (Node.Http.HasLogins)
         {
             _server.Open(user => CreateClients(user) with { User = user.Principal.Name });
@@ -84,7 +84,7 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
             IsReadOnly = settings.IsReadOnly,
         };
 
-        // The alerts of a node without a broker leave out the cluster, so its console runs the checks itself.
+        // A node without a broker raises no cluster alerts, so its console runs the health checks itself.
         if (Node.Broker is null || Node.Find<AlertsService>() is not { } alerts)
         {
             return clients;
@@ -93,21 +93,21 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         return clients with { Judge = alerts.GetHealthAsync };
     }
 
-    /// <summary>A service of this node comes before the one that its client settings name.</summary>
+    /// <summary>Returns the address of the service on this node, or else the configured remote address.</summary>
     private Uri? FindServiceAddress(ServicePort port, string remoteKey) =>
         Node.EndpointOf(port.Key)?.Address ?? Node.Configuration.Remote?.UrlOf(remoteKey);
 
     private HttpMessageHandler? CreateHandler(Requester requester)
     {
-        var own = Node.Http.HandlerFor(requester);
+        var localHandler = Node.Http.HandlerFor(requester);
         if (Node.Configuration.Remote is not { } remote)
         {
-            return own;
+            return localHandler;
         }
 
         var addresses = Node.All<IServiceEndpoint>().Select(endpoint => endpoint.Address).OfType<Uri>().ToList();
         return new RoutingHandler(
-            addresses, own ?? new BasicLoginHandler(login: null, trusted: null), remote.CreateHandler());
+            addresses, localHandler ?? new BasicLoginHandler(login: null, trusted: null), remote.CreateHandler());
     }
 
     private MilenaClient Connect(ITransport transport, string brokers, bool isReadOnly) => MilenaClient.Connect(
@@ -119,17 +119,17 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
             Producer = new ProducerOptions { UnknownPartitionTimeout = TimeSpan.Zero },
         });
 
-    /// <summary>Keeps this node's tokens away from other nodes, and the login for those away from this one.</summary>
+    /// <summary>Routes by address, so that local tokens go only to this node and remote credentials only to others.</summary>
     private sealed class RoutingHandler(
-        IReadOnlyList<Uri> ownAddresses, HttpMessageHandler own, HttpMessageHandler others) : HttpMessageHandler
+        IReadOnlyList<Uri> localAddresses, HttpMessageHandler localHandler, HttpMessageHandler remoteHandler) : HttpMessageHandler
     {
-        private readonly HttpMessageInvoker _own = new(own);
-        private readonly HttpMessageInvoker _others = new(others);
+        private readonly HttpMessageInvoker _own = new(localHandler);
+        private readonly HttpMessageInvoker _others = new(remoteHandler);
 
         protected override Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            var isForThisNode = ownAddresses.Any(address => address.IsBaseOf(request.RequestUri!));
+            var isForThisNode = localAddresses.Any(address => address.IsBaseOf(request.RequestUri!));
             var invoker = isForThisNode ? _own : _others;
             return invoker.SendAsync(request, cancellationToken);
         }

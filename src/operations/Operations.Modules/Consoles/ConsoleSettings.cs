@@ -8,7 +8,7 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Consoles;
 
 /// <param name="IsReadOnly">Whether the console refuses all changes, in all clusters.</param>
-/// <param name="Clusters">The other clusters that it shows.</param>
+/// <param name="Clusters">The additional clusters that the console shows.</param>
 public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile> Clusters)
 {
     internal const string ReadOnlyKey = "milena.console.read-only";
@@ -21,9 +21,9 @@ public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile>
     public SsoSettings? Sso { get; init; }
 
     /// <exception cref="StartupException">A value is invalid, or the file of a cluster cannot be used.</exception>
-    internal static ConsoleSettings Read(Dictionary<string, string> own, List<string> warnings)
+    internal static ConsoleSettings Read(Dictionary<string, string> settings, List<string> warnings)
     {
-        var clusters = SettingValues.Paths(own.GetValueOrDefault(ClustersKey) ?? "")
+        var clusters = SettingValues.Paths(settings.GetValueOrDefault(ClustersKey) ?? "")
             .Select(path => ClusterFile.Read(path, warnings))
             .ToList();
         var duplicate = clusters.GroupBy(cluster => cluster.Name, StringComparer.OrdinalIgnoreCase)
@@ -33,25 +33,25 @@ public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile>
             throw new StartupException($"{ClustersKey} has two files with the name '{duplicate.Key}'.");
         }
 
-        return new ConsoleSettings(own.Flag(ReadOnlyKey, false), clusters)
+        return new ConsoleSettings(settings.Flag(ReadOnlyKey, false), clusters)
         {
-            Masks = MaskSettings.Read(own),
-            Sso = SsoKeys.AreSet(own) ? SsoKeys.Read(own) : null,
+            Masks = MaskSettings.Read(settings),
+            Sso = SsoKeys.AreSet(settings) ? SsoKeys.Read(settings) : null,
         };
     }
 }
 
 /// <summary>
-/// Another cluster for the console, from the properties of a Kafka client. The file's name is the cluster's.
+/// An additional cluster for the console, read from a Kafka client properties file and named after that file.
 /// </summary>
 /// <param name="Security">
-/// With SASL it has only the mechanism: each user of the console gives its own name and password.
+/// The security options. For SASL, only the mechanism is used; each console user enters a name and password.
 /// </param>
 public sealed record ClusterFile(
     string Name, string Brokers, SecurityOptions Security, Uri? Registry, Uri? Connect, Uri? Sql, bool IsReadOnly)
 {
     /// <summary>
-    /// The beginnings of settings that hold a login, whose rights all users of the console would share.
+    /// Prefixes of credential settings. They are rejected, because all console users would share their permissions.
     /// </summary>
     private static readonly string[] CredentialPrefixes =
         [
@@ -111,7 +111,7 @@ public sealed record ClusterFile(
             throw new FormatException("It has no bootstrap.servers.");
         }
 
-        // Reading SASL's settings needs the name of a user.
+        // The SASL parser requires a user name. Pass the cluster name as a placeholder, which each login replaces.
         var security = SecurityOptions.From(key => key == "sasl.username" ? name : settings.GetValueOrDefault(key));
         var isReadOnly = settings.Flag("read.only", false);
         return new ClusterFile(

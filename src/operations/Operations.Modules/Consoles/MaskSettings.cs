@@ -19,11 +19,11 @@ public sealed record MaskSettings(MaskRules Rules, IReadOnlySet<Principal> Excep
 
     /// <returns>Null where nothing is masked.</returns>
     /// <exception cref="StartupException">A value is invalid.</exception>
-    internal static MaskSettings? Read(Dictionary<string, string> own)
+    internal static MaskSettings? Read(Dictionary<string, string> settings)
     {
         var tags = ReadList(TagsKey);
         var fields = ReadList(FieldsKey);
-        var users = own.Users(ExceptKey);
+        var users = settings.Users(ExceptKey);
         try
         {
             return tags.Count + fields.Count == 0 ? null : new MaskSettings(new MaskRules(tags, fields), users);
@@ -35,7 +35,7 @@ public sealed record MaskSettings(MaskRules Rules, IReadOnlySet<Principal> Excep
 
         List<string> ReadList(string key) =>
             [
-                .. own.GetValueOrDefault(key, "")
+                .. settings.GetValueOrDefault(key, "")
                     .Split([',', ';'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries),
             ];
     }

@@ -17,11 +17,11 @@ internal static class SsoKeys
 
     public static IReadOnlyList<string> All => [Issuer, ClientId, ClientSecret, Scopes, RenewMs, MaxSessionMs, Url];
 
-    public static bool AreSet(Dictionary<string, string> own) =>
-        All.Any(key => key is not (RenewMs or MaxSessionMs) && own.GetValueOrDefault(key) is { Length: > 0 });
+    public static bool AreSet(Dictionary<string, string> settings) =>
+        All.Any(key => key is not (RenewMs or MaxSessionMs) && settings.GetValueOrDefault(key) is { Length: > 0 });
 
     /// <exception cref="StartupException">A value is missing or invalid.</exception>
-    public static SsoSettings Read(Dictionary<string, string> own)
+    public static SsoSettings Read(Dictionary<string, string> settings)
     {
         if (!OidcClient.IsSecure(ReadRequired(Issuer)))
         {
@@ -35,7 +35,7 @@ internal static class SsoKeys
                 $"{Url} takes the console's address in browsers, without a path, such as https://milena.example.com.");
         }
 
-        if (HttpSettings.Read(own).Authentication is [])
+        if (HttpSettings.Read(settings).Authentication is [])
         {
             throw new StartupException(
                 $"Single sign-on needs {NodeKeys.HttpAuthentication}, or the other HTTP services would stay open.");
@@ -44,16 +44,16 @@ internal static class SsoKeys
         var scopes = ReadOptional(Scopes) is { } list
             ? string.Join(' ', list.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries))
             : null;
-        var renewal = TimeSpan.FromMilliseconds(own.Number(RenewMs, 300_000, min: 100, max: 86_400_000));
+        var renewal = TimeSpan.FromMilliseconds(settings.Number(RenewMs, 300_000, min: 100, max: 86_400_000));
         var maxSession = TimeSpan.FromMilliseconds(
-            own.Number(MaxSessionMs, SsoSettings.DefaultMaxSessionMs, min: 60_000, max: int.MaxValue));
+            settings.Number(MaxSessionMs, SsoSettings.DefaultMaxSessionMs, min: 60_000, max: int.MaxValue));
         return new SsoSettings(
             url, ReadRequired(Issuer), ReadRequired(ClientId), ReadOptional(ClientSecret), scopes, renewal)
         {
             MaxSession = maxSession,
         };
 
-        string? ReadOptional(string key) => own.GetValueOrDefault(key)?.Trim() is { Length: > 0 } value ? value : null;
+        string? ReadOptional(string key) => settings.GetValueOrDefault(key)?.Trim() is { Length: > 0 } value ? value : null;
 
         string ReadRequired(string key) =>
             ReadOptional(key) ?? throw new StartupException($"Single sign-on needs {key}.");

@@ -1,6 +1,6 @@
 namespace Milena.Operations.Modules.Demo;
 
-/// <summary>What flows through the demo.</summary>
+/// <summary>The connectors, schemas and SQL statements that produce the demo's sample data.</summary>
 internal static class DemoData
 {
     private const string Avro = "io.confluent.connect.avro.AvroConverter";
@@ -31,10 +31,10 @@ internal static class DemoData
     public static IReadOnlyDictionary<string, Dictionary<string, string>> Sources { get; } = new Dictionary<string, Dictionary<string, string>>
     {
         ["widget-factory"] = CreateSourceConfig(
-            "widgets", "widget_id", 80, Json, ("schema.string", Widgets), ("value.converter.schemas.enable", "false"),
+            "widgets", "widget_id", pauseMs: 80, Json, ("schema.string", Widgets), ("value.converter.schemas.enable", "false"),
             ("value.converter.decimal.format", "NUMERIC")),
-        ["shop"] = CreateSourceConfig("orders", "customer", 150, Avro, ("schema.string", Orders)),
-        ["weather-station"] = CreateSourceConfig("sensors", "sensorid", 200, Protobuf, ("quickstart", "sensors")),
+        ["shop"] = CreateSourceConfig("orders", "customer", pauseMs: 150, Avro, ("schema.string", Orders)),
+        ["weather-station"] = CreateSourceConfig("sensors", "sensorid", pauseMs: 200, Protobuf, ("quickstart", "sensors")),
     };
 
     /// <summary>The subjects whose schemas SQL takes its columns from.</summary>
@@ -64,7 +64,7 @@ internal static class DemoData
         string key,
         int pauseMs,
         string converter,
-        params ReadOnlySpan<(string Name, string Value)> others)
+        params ReadOnlySpan<(string Name, string Value)> extraSettings)
     {
         var config = new Dictionary<string, string>
         {
@@ -75,7 +75,7 @@ internal static class DemoData
             ["key.converter"] = Text,
             ["value.converter"] = converter,
         };
-        foreach (var (name, value) in others)
+        foreach (var (name, value) in extraSettings)
         {
             config[name] = value;
         }

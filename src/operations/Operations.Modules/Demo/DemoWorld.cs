@@ -7,12 +7,12 @@ using Milena.Platform;
 
 namespace Milena.Operations.Modules.Demo;
 
-/// <summary>Where the demo finds the node that it fills.</summary>
+/// <summary>The addresses of the node on which the demo creates its sample data.</summary>
 /// <param name="Kafka">The bootstrap address for Kafka clients.</param>
 /// <param name="Folder">The folder for the file that a connector writes.</param>
 internal sealed record DemoLocations(string Kafka, Uri Registry, Uri Connect, Uri Sql, string Folder);
 
-/// <summary>The demo could not be filled. The message says why.</summary>
+/// <summary>Thrown when the demo's sample data cannot be created.</summary>
 internal sealed class DemoException(string message) : Exception(message);
 
 /// <summary>
@@ -48,8 +48,8 @@ internal sealed class DemoWorld : IAsyncDisposable
 
     public string SinkFile => Path.Combine(_locations.Folder, "red-widgets.txt");
 
-    /// <summary>Returns when everything flows.</summary>
-    /// <exception cref="DemoException">A service refuses what it is asked for.</exception>
+    /// <summary>Creates the topics, connectors and queries, and starts the slow consumer.</summary>
+    /// <exception cref="DemoException">A service rejects a request.</exception>
     public static async Task<DemoWorld> OpenAsync(DemoLocations locations, CancellationToken cancellation)
     {
         var world = new DemoWorld(locations);
@@ -121,11 +121,11 @@ internal sealed class DemoWorld : IAsyncDisposable
         }
         catch (ClientException e) when (e.Code == Model.ErrorCode.TopicAlreadyExists)
         {
-            // The folder is that of an earlier demo.
+            // An earlier demo in the same data folder has created the topic.
         }
     }
 
-    /// <summary>Connectors register schemas with their first records.</summary>
+    /// <summary>Waits for a subject, which a connector registers only when it produces its first record.</summary>
     private async Task WaitForSchemaAsync(HttpClient http, string subject, CancellationToken cancellation)
     {
         var address = new Uri(_locations.Registry, $"subjects/{subject}/versions/latest");
@@ -146,7 +146,7 @@ internal sealed class DemoWorld : IAsyncDisposable
             $"No connector has registered {subject}. See {new Uri(_locations.Connect, "connectors?expand=status")}");
     }
 
-    /// <summary>A service that is slower than its shop, so that its lag grows.</summary>
+    /// <summary>Consumes orders more slowly than they are produced, so that the group's lag grows.</summary>
     private async Task BillAsync(CancellationToken cancellation)
     {
         try

@@ -9,7 +9,7 @@ using Milena.Protocol;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>
-/// Shows this node's metadata about mirrors to their supervisors, and takes the supervisors' changes to the controller.
+/// Gives mirror supervisors access to this node's metadata, and forwards their changes to the controller.
 /// </summary>
 internal sealed class MirrorHost(MetadataStore metadata, ControllerClient controller) : IMirrorHost
 {
@@ -18,12 +18,12 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
     private volatile MirrorCache _cache = new(MetadataImage.Empty, new());
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Supervisors ask many times a second, and a mirror may have thousands of topics.</summary>
+    /// <summary>Caches converted mirrors, which may have thousands of topics and are read many times a second.</summary>
     private sealed record MirrorCache(MetadataImage Image, ConcurrentDictionary<string, StoredMirror> Mirrors);
 
     public Task Changed => Volatile.Read(ref _changed).Task;
 
-    /// <summary>Call it after each change of the image's mirrors.</summary>
+    /// <summary>Completes <see cref="Changed"/>. Call it whenever the mirrors in the metadata image change.</summary>
     public void TrackChange() =>
         Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 

@@ -10,7 +10,7 @@ using Milena.Sql.Modules;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>
-/// All that a mirror copies besides records, on nodes with the broker role. It needs <see cref="SchemasModule"/>.
+/// Mirrors everything except records, on nodes with the broker role. Requires <see cref="SchemasModule"/>.
 /// </summary>
 public sealed class MirrorsModule : NodeModule
 {
@@ -25,7 +25,7 @@ public sealed class MirrorsModule : NodeModule
         node.Add(new Lazy<IRegistryMirrors>(() => new SourceRegistries(broker.Metadata, node.Get<SchemasService>())));
     }
 
-    /// <summary>The copiers that need other services of this node, again for each supervisor.</summary>
+    /// <summary>Creates the copiers that depend on this node's other services. Each supervisor gets a new set.</summary>
     internal static IEnumerable<IMirrorCopier> CreateCopiers(NodeContext node) =>
     [
         new SchemaCopier((SourceRegistries)node.Get<Lazy<IRegistryMirrors>>().Value),
