@@ -5,7 +5,7 @@ using Milena.Operations.Access;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>Users, access rules and quotas.</summary>
+/// <summary>Exports users, ACLs and quotas, and plans the changes that make them match a resource file.</summary>
 internal sealed class AccessResources(ResourceServers servers)
 {
     private IReadOnlyList<UserResource> _users = [];
@@ -25,14 +25,14 @@ internal sealed class AccessResources(ResourceServers servers)
 
     public async Task<IReadOnlyList<RuleResource>> ExportRulesAsync(Action<string> note, CancellationToken cancellation)
     {
-        var rules = (await Admin.FindRulesAsync([new()], cancellation) ?? [])
+        var rulesByIsUnexportable = (await Admin.FindRulesAsync([new()], cancellation) ?? [])
             .ToLookup(rule => rule is { Pattern: AclPattern.Prefixed, ResourceName: "*" });
-        foreach (var rule in rules[true])
+        foreach (var rule in rulesByIsUnexportable[true])
         {
             note($"The ACL '{RuleText.Of(rule)}' is left out: in a file, * stands for all names.");
         }
 
-        return [.. rules[false].Select(rule => new RuleResource(rule))];
+        return [.. rulesByIsUnexportable[false].Select(rule => new RuleResource(rule))];
     }
 
     public async Task<IReadOnlyList<QuotaResource>> ExportQuotasAsync(CancellationToken cancellation) =>
@@ -73,7 +73,8 @@ internal sealed class AccessResources(ResourceServers servers)
     }
 
     /// <summary>
-    /// Call it after <see cref="PlanAsync(ResourceSet, ResourcePlan, CancellationToken)"/>, which reads what there is.
+    /// Plans the deletion of resources that are not in the file. Call it after
+    /// <see cref="PlanAsync(ResourceSet, ResourcePlan, CancellationToken)"/>, which loads the existing resources.
     /// </summary>
     public void Prune(ResourceSet wanted, ResourcePlan plan)
     {
@@ -98,7 +99,7 @@ internal sealed class AccessResources(ResourceServers servers)
 
     private void PruneUsers(ResourceSet wanted, ResourcePlan plan)
     {
-        // Brokers log in to each other as super users, and an operator needs one to repair rules.
+        // Never prune super users: brokers authenticate to each other with them, and operators need one to repair ACLs.
         foreach (var user in _users.Where(user => !_superUsers.Contains($"User:{user.Name}")))
         {
             var userInFile = wanted.Users!.FirstOrDefault(resource => resource.Name == user.Name);
@@ -128,9 +129,9 @@ internal sealed class AccessResources(ResourceServers servers)
 
     private void PruneRules(ResourceSet wanted, ResourcePlan plan)
     {
-        // The right to delete rules goes last: it may be the one by which this runs, through a group or a certificate.
-        var kept = (wanted.Rules ?? []).Select(resource => resource.Rule).ToList();
-        var obsoleteByPrincipal = _rules.Except(kept)
+        // Delete the ACLs that permit ACL changes last. This command may depend on one through a group or certificate.
+        var rulesInFile = (wanted.Rules ?? []).Select(resource => resource.Rule).ToList();
+        var obsoleteByPrincipal = _rules.Except(rulesInFile)
             .OrderBy(IsAclAdministrationRule)
             .GroupBy(rule => rule.Principal)
             .OrderBy(group => group.Any(IsAclAdministrationRule));
@@ -138,7 +139,7 @@ internal sealed class AccessResources(ResourceServers servers)
         {
             if (plan.Options.Login is { } login
                 && rules.Key == $"User:{login}"
-                && !kept.Exists(rule => rule.Principal == rules.Key))
+                && !rulesInFile.Exists(rule => rule.Principal == rules.Key))
             {
                 NoteKeptForLogin(plan, $"The ACLs of {rules.Key} are");
                 continue;
@@ -170,8 +171,9 @@ internal sealed class AccessResources(ResourceServers servers)
     private static bool IsAclAdministrationRule(AclRule rule) =>
         rule is
         {
-            ResourceType: AclResourceType.Cluster, Permission: AclPermission.Allow, Operation: AclOperation.All
-            or AclOperation.Alter
+            ResourceType: AclResourceType.Cluster,
+            Permission: AclPermission.Allow,
+            Operation: AclOperation.All or AclOperation.Alter,
         };
 
     private static string FormatEntity(QuotaEntity entity)
@@ -209,7 +211,7 @@ internal sealed class AccessResources(ResourceServers servers)
         }
 
         _rules = existing ?? [];
-        // Rules that deny come first, so that no user has more rights in between than the file gives it.
+        // Create Deny ACLs first, so that no user temporarily has more permissions than the file grants.
         var newRules = wanted.Select(resource => resource.Rule)
             .Except(_rules)
             .OrderBy(rule => rule.Permission != AclPermission.Deny);

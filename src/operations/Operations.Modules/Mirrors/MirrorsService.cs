@@ -23,7 +23,7 @@ namespace Milena.Operations.Modules.Mirrors;
 internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
     : INodeService, IMirrorSupervisors, ISourceOffsets
 {
-    /// <summary>Bounds the size of a response, however many of the source's resources are not copied.</summary>
+    /// <summary>Limits the response size when many of the source's resources are reported as not copied.</summary>
     private const int MaxNotes = 1000;
 
     private const int MaxTextLength = 2000;
@@ -45,13 +45,13 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
 
     public string Name => "mirrors";
 
-    /// <summary>A mirror as it is now, with clients of both clusters, on any node.</summary>
+    /// <summary>Returns a mirror's current state and clients. Works on any node, not only the quorum leader.</summary>
     /// <returns>Null if there is no such mirror, and for a moment after its settings have changed.</returns>
     public MirrorContext? FindContext(string mirror) => _links.GetValueOrDefault(mirror)?.FindContext();
 
     /// <summary>
-    /// Completes when a round with the mirror's present settings, which began on this node after this call, has
-    /// succeeded or found the mirror paused.
+    /// Waits for a copy pass (round) that starts on this node after this call and uses the current settings. Completes
+    /// when that round succeeds or finds the mirror paused.
     /// </summary>
     /// <param name="kind">The <see cref="IMirrorCopier.Kind"/>; null for a round of each copier.</param>
     /// <param name="skipPause">Ends the pause before that round.</param>

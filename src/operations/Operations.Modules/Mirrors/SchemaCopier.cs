@@ -5,7 +5,7 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>
-/// Tells the registry's mirror which subjects follow the source and which go back, by the states of their topics.
+/// Mirrors schemas. The state of a subject's topic decides whether the subject is copied from the source or back to it.
 /// </summary>
 internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
 {
@@ -18,7 +18,8 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The topics that were this cluster's in the last round. If one follows again, its last schemas still go back.
+    /// The topics that were cut over during the previous pass. If such a topic has failed back since, its latest
+    /// schemas must still be copied to the source.
     /// </summary>
     private HashSet<string> _switched = [];
 
@@ -80,7 +81,8 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
 
     /// <summary>
-    /// A subject follows as long as its topic does. Any other follows until the last topic is switched.
+    /// Selects the subjects to copy from the source. A mirrored topic's subject is copied until that topic is cut over.
+    /// Other subjects are copied until the last topic is cut over.
     /// </summary>
     private static Func<string, bool> CreateFollowedSubjectFilter(MirrorContext context)
     {
@@ -103,6 +105,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     /// </summary>
     private static string? FindTopicOfSubject(string subject, HashSet<string> mirrored)
     {
+        // Strip the schema context from a subject of the form ":.context:name".
         var hasContext = subject.StartsWith(":.", StringComparison.Ordinal);
         var name = hasContext ? subject[(subject.IndexOf(':', 1) + 1)..] : subject;
         var dash = name.LastIndexOf('-');

@@ -7,7 +7,7 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>
-/// The schema registries of the mirrors' sources, as the metadata names them now. Every node's registry asks them.
+/// Keeps a connection to each mirror's source schema registry, in sync with the metadata. Every node's registry uses them.
 /// Thread-safe.
 /// </summary>
 internal sealed class SourceRegistries(MetadataStore metadata, SchemasService schemas) : IRegistryMirrors

@@ -9,7 +9,8 @@ using Milena.Wire;
 namespace Milena.Operations.Modules.Mirrors;
 
 /// <summary>
-/// Tells the mirror of SQL statements which topics are switched. It needs no SQL server on this node.
+/// Mirrors SQL statements by passing the topics' cutover states to <see cref="StatementMirror"/>. Does not require a SQL
+/// server on this node.
 /// </summary>
 /// <param name="settings">This node's settings for SQL, by ksqlDB's names.</param>
 internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settings, Func<ISchemaRegistry> schemas)
@@ -23,7 +24,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
 
     public string Kind => "statements";
 
-    /// <summary>After a forced switch, a query repeats the rows of up to one round.</summary>
+    /// <summary>Short, because after a forced cutover a query reprocesses the rows of up to one interval.</summary>
     public TimeSpan Interval => TimeSpan.FromSeconds(2);
 
     public bool IsWanted(MirrorSettings settings) => settings.SqlServiceId is not null;
@@ -51,7 +52,10 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) =>
         _offsets.CutAsync(context, topics, cancellation);
 
-    /// <summary>A query that is idle now would write its next results to the source, after the switch.</summary>
+    /// <summary>
+    /// Rejects the cutover while a source query writes to these topics. Even an idle query would write its next results
+    /// to the source after the cutover.
+    /// </summary>
     public async Task FinishAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
@@ -67,7 +71,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
                 $"Queries of the source write to these topics. Pause them there first: {string.Join(' ', queries.Select(id => $"PAUSE {id};"))}");
         }
 
-        // A statement that changes a stream is not copied once its topic is switched.
+        // Copy one last time, because statements that change a stream are not copied after its topic is cut over.
         await CopyAsync(context, cancellation);
     }
 

@@ -11,7 +11,7 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <remarks>A node without a broker reports the alerts of its connectors and queries.</remarks>
 internal sealed class AlertMetrics(IClusterAccess cluster, AlertsService alerts) : IMetricsSource
 {
-    /// <summary>Thousands of groups can be late at once. The greatest dangers come first.</summary>
+    /// <summary>Limits the output to the most severe alerts, because thousands of groups may lag at once.</summary>
     private const int MaxAlerts = 500;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
@@ -25,8 +25,8 @@ internal sealed class AlertMetrics(IClusterAccess cluster, AlertsService alerts)
         var present = reportable.Take(MaxAlerts).ToList();
         text.Gauge("milena_alert", "1 for each thing that is wrong with the cluster.");
         present.ForEach(alert => text.Add(1, ("id", alert.Id), ("danger", alert.Finding.DangerName)));
-        // A family of its own, because the words may change while an alert lasts, and Prometheus would take that for a
-        // new alert.
+        // The texts go in a separate metric, because they may change while an alert is active, and Prometheus treats
+        // changed labels as a new alert.
         text.Gauge("milena_alert_info", "What is wrong and what to do, for each alert.");
         present.ForEach(
             alert =>

@@ -3,7 +3,7 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <param name="Webhook">Where alerts are sent; null for nowhere. It may hold a secret.</param>
+/// <param name="Webhook">The URL that receives alerts, if any. It may contain a secret.</param>
 /// <param name="Interval">
 /// The longest time between two checks of the cluster, while there is a webhook or a client asks.
 /// </param>
@@ -23,19 +23,19 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
     /// <exception cref="StartupException">
     /// A value is invalid. The message omits the webhook's address, which is usually a secret.
     /// </exception>
-    internal static AlertSettings Read(IReadOnlyDictionary<string, string> own)
+    internal static AlertSettings Read(IReadOnlyDictionary<string, string> settings)
     {
-        var webhook = own.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? ParseWebhookUrl(url) : null;
-        var interval = TimeSpan.FromMilliseconds(own.Number(IntervalMsKey, 30_000, min: 100, max: DayMs));
-        var hold = TimeSpan.FromMilliseconds(own.Number(HoldMsKey, 60_000, min: 0, max: DayMs));
-        return new AlertSettings(webhook, interval, hold, ReadLagLimits(own));
+        var webhook = settings.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? ParseWebhookUrl(url) : null;
+        var interval = TimeSpan.FromMilliseconds(settings.Number(IntervalMsKey, 30_000, min: 100, max: DayMs));
+        var hold = TimeSpan.FromMilliseconds(settings.Number(HoldMsKey, 60_000, min: 0, max: DayMs));
+        return new AlertSettings(webhook, interval, hold, ReadLagLimits(settings));
     }
 
-    private static LagLimits ReadLagLimits(IReadOnlyDictionary<string, string> own)
+    private static LagLimits ReadLagLimits(IReadOnlyDictionary<string, string> settings)
     {
-        long? maxRecords = own.ContainsKey(LagKey) ? own.Number(LagKey, 0, min: 0, max: long.MaxValue) : null;
+        long? maxRecords = settings.ContainsKey(LagKey) ? settings.Number(LagKey, 0, min: 0, max: long.MaxValue) : null;
         var defaultAgeMs = (long)LagLimits.Default.Age!.Value.TotalMilliseconds;
-        var maxAgeMs = own.Number(LagMsKey, defaultAgeMs, min: 0, max: 3650L * DayMs);
+        var maxAgeMs = settings.Number(LagMsKey, defaultAgeMs, min: 0, max: 3650L * DayMs);
         TimeSpan? maxAge = maxAgeMs > 0 ? TimeSpan.FromMilliseconds(maxAgeMs) : null;
         return new LagLimits(maxRecords, maxAge);
     }

@@ -4,7 +4,7 @@ using Milena.Platform;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>Sends alerts to a receiver over HTTP, as JSON that chats show and programs read.</summary>
+/// <summary>Posts alerts to a webhook as JSON, with a text field for chat tools and structured fields for programs.</summary>
 /// <param name="timeout">The timeout for a response; null for ten seconds.</param>
 internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, TimeSpan? timeout = null) : IDisposable
 {
@@ -14,7 +14,7 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
         new HttpClientOptions { Timeout = timeout ?? TimeSpan.FromSeconds(10) });
 
     /// <exception cref="HttpRequestException">
-    /// The receiver is not reached, or, where there is a status, refuses.
+    /// The receiver is unreachable, or returned an error status.
     /// </exception>
     /// <exception cref="TaskCanceledException">It does not respond in time.</exception>
     public async Task SendAsync(Alert alert, CancellationToken cancellation)
@@ -37,7 +37,7 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
             cluster = clusterId,
             node = nodeId,
         });
-        // Sent with its length: not every receiver takes a body in chunks.
+        // Buffer the body to send a Content-Length, because some receivers do not accept chunked encoding.
         await content.LoadIntoBufferAsync(cancellation);
         using var request = new HttpRequestMessage(HttpMethod.Post, address) { Content = content };
         // Do not read the response body: it could be large enough to fill the node's memory.

@@ -17,7 +17,7 @@ namespace Milena.Operations.Modules.Monitoring;
 /// Every node runs the checks, so that all consoles show the same alerts and another node can take over. Only the
 /// quorum's leader sends the cluster's alerts. Each node sends its own alert when the quorum has no leader.
 /// </remarks>
-/// <param name="quorum">Null on a node without a broker, which judges and reports only connectors and queries.</param>
+/// <param name="quorum">Null on a node without a broker, which checks only connectors and queries.</param>
 public sealed class AlertsService(
     AlertSettings settings, NodeContext node, Func<QuorumStatus>? quorum, TimeProvider time, ILogger log)
     : INodeService, IHealthCheck
@@ -44,7 +44,7 @@ public sealed class AlertsService(
 
     public string Name => "alerts";
 
-    /// <summary>What this node knows to be wrong without asking the cluster.</summary>
+    /// <summary>Updates and returns the alerts that this node can detect without querying the cluster.</summary>
     public IReadOnlyList<Alert> OfNode
     {
         get
@@ -70,7 +70,7 @@ public sealed class AlertsService(
         return report with { Alerts = Present };
     }
 
-    /// <summary>Alerts do not make a node unready: clients would be sent away from all nodes at once.</summary>
+    /// <summary>Reports alerts as warnings only. Failing readiness would take all nodes out of service at once.</summary>
     public async Task<IReadOnlyList<string>> FindWarningsAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         var (alerts, isCurrent, _) = await GetHealthAsync(timeout, cancellation);
@@ -130,7 +130,7 @@ public sealed class AlertsService(
         _stopping.Dispose();
     }
 
-    /// <summary>A method of its own, so that the stop of an idle node loads no assembly.</summary>
+    /// <summary>Kept separate, so that stopping a node that never used these clients does not load their assemblies.</summary>
     private async Task DisposeClientsAsync()
     {
         if (_client is not null)
@@ -261,7 +261,9 @@ public sealed class AlertsService(
                 }
 
                 _hasLoggedSendFailure = true;
-                if (e is not HttpRequestException { StatusCode: not null and not HttpStatusCode.TooManyRequests })
+                var isAlertRejected =
+                    e is HttpRequestException { StatusCode: { } status } && status != HttpStatusCode.TooManyRequests;
+                if (!isAlertRejected)
                 {
                     // Stop for this round: the next alert would also time out or be rate-limited.
                     return;

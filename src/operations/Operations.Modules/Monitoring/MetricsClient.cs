@@ -4,10 +4,10 @@ using Milena.Host.Services;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>The client with which metrics find out about topics and groups at other brokers.</summary>
+/// <summary>Owns the client that metrics sources use to query other brokers about topics and groups.</summary>
 internal sealed class MetricsClient(NodeContext node) : INodeService
 {
-    /// <summary>The name of its principal.</summary>
+    /// <summary>The principal name of the client.</summary>
     public const string Service = "metrics";
 
     private MilenaClient? _client;

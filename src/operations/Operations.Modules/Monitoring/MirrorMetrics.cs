@@ -33,7 +33,7 @@ internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> q
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
-            // The page has no more time, or the node stops. Drop the old values, so that a stale lag does not look
+            // The scrape timed out, or the node is stopping. Drop the old values, so that a stale lag does not look
             // current.
             _mirrors = [];
         }

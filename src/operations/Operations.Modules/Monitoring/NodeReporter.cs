@@ -12,7 +12,7 @@ namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>Writes this node's <see cref="NodeReports"/>.</summary>
 /// <param name="certificates">This node's certificates, with their expiry times.</param>
-/// <param name="work">Asks this node's own services.</param>
+/// <param name="work">Reads connector and query states from this node's services.</param>
 internal sealed class NodeReporter(
     Func<IEnumerable<(string Listener, DateTimeOffset End)>> certificates,
     ReplicaHost replicas,
@@ -87,8 +87,8 @@ internal sealed class NodeReporter(
         };
 
     /// <summary>
-    /// Earlier versions cannot read <see cref="Condition.Unknown"/>. Reports only raise alerts, and its cause has its
-    /// own.
+    /// Maps <see cref="Condition.Unknown"/>, which earlier versions cannot parse, to running. Nothing is lost: reports
+    /// are used only for alerts, and whatever made the state unknown raises a separate alert.
     /// </summary>
     private static Condition ToCompatibleCondition(Condition condition) =>
         condition == Condition.Unknown ? Condition.Running : condition;

@@ -11,7 +11,7 @@ namespace Milena.Operations.Modules.Monitoring;
 /// <summary>
 /// Samples this broker's traffic, CPU time and memory, so that any console can chart them from the node's start.
 /// </summary>
-/// <remarks>It uses the machine's clock instead of the node's, because CPU time passes by that clock.</remarks>
+/// <remarks>Uses the system clock instead of the node's time provider, because CPU time is real time.</remarks>
 internal sealed class UsageRecorder(TopicTraffic traffic, ILogger log) : INodeService
 {
     private readonly long _startedAt = Stopwatch.GetTimestamp();

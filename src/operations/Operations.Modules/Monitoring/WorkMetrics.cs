@@ -8,7 +8,7 @@ using Milena.Operations.Sql;
 namespace Milena.Operations.Modules.Monitoring;
 
 /// <summary>
-/// The states and dropped records of connectors and persistent queries. They are those of the whole cluster.
+/// Cluster-wide metrics for the states and dropped records of connectors and persistent queries.
 /// </summary>
 internal sealed class WorkMetrics(IClusterAccess cluster, WorkService work) : IMetricsSource
 {

@@ -15,7 +15,7 @@ internal sealed class WorkService : INodeService
     private readonly NodeContext _node;
     private readonly Lazy<WorkReader> _reader;
 
-    /// <summary>A delegate, so that the stop of an idle node loads no assembly.</summary>
+    /// <summary>Held as a delegate, so that stopping a node that never used HTTP does not load that assembly.</summary>
     private Action? _disposeHandler;
 
     public WorkService(NodeContext node)
@@ -53,7 +53,10 @@ internal sealed class WorkService : INodeService
         return handler;
     }
 
-    /// <summary>A service without its topic has nothing to report. Asking it would only load its code.</summary>
+    /// <summary>
+    /// Returns the service's address, or null if its internal topic does not exist. Such a service has nothing to
+    /// report, and a request would needlessly load it.
+    /// </summary>
     private Uri? FindActiveServiceAddress(ServicePort port) =>
         _node.EndpointOf(port.Key) is { WorkTopic: { } topic } service && _node.Cluster.MayHaveTopic(topic)
             ? service.Address
