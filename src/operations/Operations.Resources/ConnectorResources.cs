@@ -4,7 +4,7 @@ using Milena.Operations.Services;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>Connectors with their settings and states.</summary>
+/// <summary>Exports connectors, and plans the changes that make their settings and states match a file.</summary>
 internal sealed class ConnectorResources
 {
     private const string Kind = "connector";
@@ -30,11 +30,11 @@ internal sealed class ConnectorResources
         var all = new List<ConnectorResource>();
         foreach (var (name, (state, settings)) in await ReadConnectorsAsync(cancellation))
         {
-            var hidden = await FindSecretSettingsAsync(settings, secrets, cancellation);
+            var secretNames = await FindSecretSettingsAsync(settings, secrets, cancellation);
             var exportedState = state == Running ? null : state;
             var exportedSettings = settings.ToDictionary(
                 setting => setting.Key,
-                setting => hidden.Contains(setting.Key) ? Given.Withheld : new Given(setting.Value));
+                setting => secretNames.Contains(setting.Key) ? Given.Withheld : new Given(setting.Value));
             all.Add(new(name, exportedState, exportedSettings));
         }
 
@@ -82,7 +82,7 @@ internal sealed class ConnectorResources
         }
     }
 
-    /// <param name="before">Null for a new connector.</param>
+    /// <param name="before">The connector's current settings; null for a new connector.</param>
     private async Task PlanSettingsAsync(
         ConnectorResource connector,
         Dictionary<string, string>? before,
@@ -113,9 +113,9 @@ internal sealed class ConnectorResources
             return;
         }
 
-        var hidden = await FindSecretSettingsAsync(after, plan.Secrets, cancellation);
-        hidden.UnionWith(await FindSecretSettingsAsync(old, plan.Secrets, cancellation));
-        hidden.UnionWith(
+        var secretNames = await FindSecretSettingsAsync(after, plan.Secrets, cancellation);
+        secretNames.UnionWith(await FindSecretSettingsAsync(old, plan.Secrets, cancellation));
+        secretNames.UnionWith(
             connector.Settings.Where(setting => setting.Value.Source is not null).Select(setting => setting.Key));
         var settings = after.ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
         settings["name"] = name;
@@ -157,11 +157,11 @@ internal sealed class ConnectorResources
                 return "(default)";
             }
 
-            return hidden.Contains(key) ? Secrets.Hidden : Secrets.Quoted(value);
+            return secretNames.Contains(key) ? Secrets.Hidden : Secrets.Quoted(value);
         }
     }
 
-    /// <summary>Creates it in its state, so that a paused connector moves no record.</summary>
+    /// <summary>Creates the connector directly in its target state, so that a paused one processes no records.</summary>
     private Task<JsonNode?> CreateConnectorAsync(
         ConnectorResource connector, Dictionary<string, string?> settings, CancellationToken cancellation)
     {
@@ -204,7 +204,7 @@ internal sealed class ConnectorResources
         }
     }
 
-    /// <returns>Null if the worker does not tell, as with <c>topic.tracking.enable=false</c>.</returns>
+    /// <returns>Null if the worker does not report topics, as with <c>topic.tracking.enable=false</c>.</returns>
     private async Task<IReadOnlyList<string>?> FindActiveTopicsAsync(string name, CancellationToken cancellation)
     {
         try
@@ -223,7 +223,7 @@ internal sealed class ConnectorResources
     private async Task<Dictionary<string, (string State, Dictionary<string, string> Settings)>> ReadConnectorsAsync(
         CancellationToken cancellation)
     {
-        // Two requests: asked for both at once, workers leave out a connector that has no status yet.
+        // Use two requests. A combined request for info and status omits connectors that have no status yet.
         var all = await _service.GetAsync("connectors?expand=info", cancellation) as JsonObject ?? [];
         var states = (await _worker.ListAsync(cancellation))
             .ToDictionary(status => status.Name, status => status.State.Name);

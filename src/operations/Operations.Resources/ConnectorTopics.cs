@@ -4,7 +4,8 @@ namespace Milena.Operations.Resources;
 
 /// <summary>Finds the topics and subjects that a connector of the file uses.</summary>
 /// <remarks>
-/// A worker knows a connector's topic only after the first record, so whatever the settings could name counts too.
+/// A worker learns a connector's topics only from its records. So every setting value that could be a topic name is also
+/// treated as a used topic.
 /// </remarks>
 /// <param name="before">The settings that the worker has; empty for a new connector.</param>
 internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<string, string> before)
@@ -26,7 +27,7 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
         _settings.Count(setting => setting.Key != "name") == before.Count
         && before.All(setting => _settings.GetValueOrDefault(setting.Key) == setting.Value.Trim());
 
-    /// <param name="active">The topics that the worker reports; null if it does not tell.</param>
+    /// <param name="active">The topics that the worker reports; null if topic tracking is unavailable.</param>
     public void AddTo(UsedTopics used, IReadOnlyList<string>? active)
     {
         used.Add(active ?? []);
@@ -43,7 +44,7 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
 
     private void AddSetting(UsedTopics used, string key, string value)
     {
-        // Lists have commas, and maps such as webhook.topics also equals signs.
+        // Split lists at commas, and maps such as webhook.topics also at equals signs.
         used.Add(value.Split([',', '='], StringSplitOptions.TrimEntries));
         if (key == Prefix)
         {
@@ -92,7 +93,10 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
         return $"only the records of the connector '{connector.Name}' can tell its topics. Apply the file without --prune, and let it run first.";
     }
 
-    /// <summary>A placeholder stands for a part of the record, or for a value that only the worker can read.</summary>
+    /// <summary>
+    /// Whether the setting is present and has no <c>${...}</c> placeholder. Only the worker can resolve a placeholder,
+    /// from a record or an external value.
+    /// </summary>
     private bool HasLiteralTopics(string key) =>
         _settings.GetValueOrDefault(key) is { Length: > 0 } value && !value.Contains("${", StringComparison.Ordinal);
 }

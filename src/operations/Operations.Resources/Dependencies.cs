@@ -2,7 +2,7 @@ namespace Milena.Operations.Resources;
 
 internal static class Dependencies
 {
-    /// <summary>The names and all that they need, each after what it needs.</summary>
+    /// <summary>Returns the names and their transitive dependencies, with dependencies before their dependents.</summary>
     public static List<string> SortTopologically(IEnumerable<string> names, Func<string, IEnumerable<string>> needs)
     {
         var ordered = new List<string>();

@@ -9,7 +9,7 @@ public enum ChangeAction
 
 /// <summary>One step of a plan.</summary>
 /// <param name="Kind">Such as <c>topic</c>.</param>
-/// <param name="Details">Lines for people, without secrets.</param>
+/// <param name="Details">Human-readable lines that describe the change. They contain no secrets.</param>
 public sealed record ResourceChange(
     ChangeAction Action,
     string Kind,
@@ -17,7 +17,7 @@ public sealed record ResourceChange(
     IReadOnlyList<string> Details,
     Func<CancellationToken, Task> ApplyAsync)
 {
-    /// <summary>What cannot be brought back afterwards, as a sentence; null if nothing is lost.</summary>
+    /// <summary>A message that describes what the change irreversibly removes; null if nothing is lost.</summary>
     public string? Loss { get; init; }
 
     public string Title => Name.Length == 0 ? Kind : $"{Kind} {Name}";
@@ -33,7 +33,7 @@ public sealed record PlanError(int Line, string Reason);
 public delegate IReadOnlyList<string?> SqlDryRun(
     IReadOnlyDictionary<string, int> topics, IReadOnlyList<string> statements);
 
-/// <summary>Asks the SQL engine in which topics statements keep their streams and tables.</summary>
+/// <summary>Asks the SQL engine which topic backs the stream or table that each statement creates.</summary>
 /// <param name="settings">The server's settings.</param>
 /// <returns>
 /// For each statement the topic of the stream or table that it creates; null if it creates none, or the engine cannot
@@ -42,13 +42,13 @@ public delegate IReadOnlyList<string?> SqlDryRun(
 public delegate IReadOnlyList<string?> SqlTopicFinder(
     IReadOnlyDictionary<string, string> settings, IReadOnlyList<string> statements);
 
-/// <param name="Prune">Whether to delete what the file does not name, of the kinds that it has.</param>
+/// <param name="Prune">Whether to delete resources that are not in the file. Affects only the kinds that it lists.</param>
 /// <param name="RenewsSecrets">
-/// Whether to set again the passwords and settings that brokers do not tell, and that so cannot be compared.
+/// Whether to rewrite passwords and sensitive settings. Brokers hide their values, so they cannot be compared.
 /// </param>
 /// <param name="DryRun">Null to leave SQL unchecked until the server runs it.</param>
 /// <param name="Login">
-/// The user that applies the plan; null where it is not known. Pruning does not lock it out.
+/// The user who applies the plan, if known. Pruning does not lock this user out.
 /// </param>
 public sealed record PlanOptions(
     bool Prune = false, bool RenewsSecrets = false, SqlDryRun? DryRun = null, string? Login = null)
@@ -57,7 +57,7 @@ public sealed record PlanOptions(
     public SqlTopicFinder? SqlTopics { get; init; }
 }
 
-/// <summary>What it takes to give a cluster the resources of a file. Making a plan changes nothing.</summary>
+/// <summary>The changes that make a cluster match a resource file. Creating a plan does not modify the cluster.</summary>
 public sealed class ResourcePlan
 {
     private readonly List<ResourceChange> _changes = [];
@@ -73,16 +73,16 @@ public sealed class ResourcePlan
     }
 
     /// <summary>
-    /// In the order in which to apply them. Deletions come last, so that a plan that fails earlier has lost nothing.
+    /// The changes in execution order. Deletions come last, so that an earlier failure loses no data.
     /// </summary>
     public IReadOnlyList<ResourceChange> Changes => [.. _changes, .. _deletions];
 
-    /// <summary>A plan with any of these must not be applied.</summary>
+    /// <summary>The validation errors. A plan with errors must not be applied.</summary>
     public IReadOnlyList<PlanError> Errors => _errors;
 
     public IReadOnlyList<string> Notes => _notes;
 
-    /// <summary>What <see cref="PlanOptions.Prune"/> would delete.</summary>
+    /// <summary>The resources that are not in the file, and that remain because pruning is off.</summary>
     public IReadOnlyList<string> Kept => _kept;
 
     internal PlanOptions Options { get; }
@@ -91,7 +91,7 @@ public sealed class ResourcePlan
 
     internal UsedTopics UsedTopics { get; } = new();
 
-    /// <param name="secrets">Gets the secrets that are met, so that the caller can hide them in errors.</param>
+    /// <param name="secrets">Collects the secret values found, so that the caller can hide them in errors.</param>
     public static async Task<ResourcePlan> MakeAsync(
         ResourceSet wanted,
         ResourceServers servers,
@@ -137,7 +137,7 @@ public sealed class ResourcePlan
             }
         }
 
-        // Last, because the user that applies the plan may lose its own rights here.
+        // Prune access last, because it may remove permissions from the user who applies the plan.
         access.Prune(wanted, plan);
         return plan;
     }

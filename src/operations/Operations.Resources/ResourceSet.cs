@@ -3,7 +3,7 @@ using Milena.Client;
 namespace Milena.Operations.Resources;
 
 /// <summary>
-/// The resources that a file names, or that a cluster has. A kind that is null is neither read nor changed.
+/// The resources declared in a file or read from a cluster. A null property means that kind is neither read nor changed.
 /// </summary>
 public sealed record ResourceSet
 {
@@ -30,13 +30,14 @@ public sealed record ResourceSet
     public IReadOnlyList<SqlResource>? Sql { get; init; }
 }
 
-/// <param name="Line">Where the file names it, from 1; 0 for a resource that was read from a cluster.</param>
+/// <param name="Line">The 1-based line in the file; 0 for a resource that was read from a cluster.</param>
 public abstract record Resource(int Line);
 
 /// <summary>The value of a setting or a password.</summary>
-/// <param name="Text">Null if its source does not have it.</param>
+/// <param name="Text">The value; null if <paramref name="Source"/> does not provide it.</param>
 /// <param name="Source">
-/// Such as "the variable X"; null for a value that stands in the file. A value with a source is never printed.
+/// Where the value comes from, such as "the variable X"; null for a literal in the file. A value with a source is never
+/// printed.
 /// </param>
 public sealed record Given(string? Text, string? Source = null)
 {
@@ -46,14 +47,14 @@ public sealed record Given(string? Text, string? Source = null)
     public override string ToString() => Source is null ? Secrets.Quoted(Text) : Secrets.Hidden;
 }
 
-/// <param name="Name">Of the group; empty for all brokers.</param>
+/// <param name="Name">The group id, or empty for the cluster-wide broker settings.</param>
 public sealed record SettingsResource(string Name, IReadOnlyDictionary<string, Given> Settings, int Line = 0)
     : Resource(Line);
 
 /// <param name="Partitions">
-/// Null for the brokers' default in a new topic, and for any number in an existing one.
+/// The partition count. If null, a new topic gets the brokers' default, and an existing topic keeps its count.
 /// </param>
-/// <param name="Replicas">As <paramref name="Partitions"/>.</param>
+/// <param name="Replicas">The replication factor. Null has the same meaning as for the partition count.</param>
 public sealed record TopicResource(
     string Name, int? Partitions, int? Replicas, IReadOnlyDictionary<string, Given> Settings, int Line = 0)
     : Resource(Line);
@@ -66,16 +67,16 @@ public sealed record RuleResource(AclRule Rule, int Line = 0) : Resource(Line);
 public sealed record QuotaResource(QuotaEntity Entity, IReadOnlyDictionary<string, double> Limits, int Line = 0)
     : Resource(Line);
 
-/// <param name="Versions">The oldest first.</param>
+/// <param name="Versions">The subject's versions, oldest first.</param>
 public sealed record SubjectResource(
     string Name, string? Compatibility, IReadOnlyList<SchemaResource> Versions, int Line = 0) : Resource(Line);
 
 /// <summary>One version of a subject.</summary>
 /// <param name="Number">
-/// Its number in the registry that it was exported from, by which references name it; null if it has none.
+/// The version number in the registry that the schema was exported from, if any. References in the file use this number.
 /// </param>
-/// <param name="Metadata">A JSON object, as the registry has it.</param>
-/// <param name="RuleSet">As <paramref name="Metadata"/>.</param>
+/// <param name="Metadata">The schema's metadata in the registry's JSON format.</param>
+/// <param name="RuleSet">The schema's rule set in the registry's JSON format.</param>
 public sealed record SchemaResource(
     int? Number,
     string Type,

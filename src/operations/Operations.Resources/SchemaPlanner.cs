@@ -4,10 +4,10 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>Plans the versions of subjects, each after those that it refers to.</summary>
+/// <summary>Plans the registration of schema versions, with referenced schemas first.</summary>
 /// <remarks>
-/// The registry checks a new version where it can. It cannot where the version depends on another step of the plan: a
-/// reference, an earlier version or a compatibility level. Such a version is checked locally.
+/// The registry normally checks a new version's compatibility. If the version depends on another step of the plan (a
+/// reference, an earlier version or a compatibility level), the planner checks it locally instead.
 /// </remarks>
 internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted, ResourcePlan plan)
 {
@@ -21,15 +21,15 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     private readonly Dictionary<string, (string Level, bool IsChanged)> _levels = [];
 
     /// <summary>
-    /// The numbers that versions have in this registry. Applying the plan adds those of new versions, for the
-    /// references to them.
+    /// The version number of each schema in the target registry. Applying the plan adds the numbers of newly registered
+    /// versions, so that later steps can reference them.
     /// </summary>
     private readonly Dictionary<SchemaResource, int> _numbers = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>False while the versions before it are being planned.</summary>
+    /// <summary>Detects cycles. The value is false while a version is being planned, and true afterwards.</summary>
     private readonly Dictionary<SchemaResource, bool> _visited = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>What the references of a version mean, in their order.</summary>
+    /// <summary>The schemas that each version references, in declaration order.</summary>
     private readonly Dictionary<SchemaResource, List<Target>> _targets = new(ReferenceEqualityComparer.Instance);
 
     private HashSet<string> _subjects = [];
@@ -88,7 +88,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             }
         }
 
-        // A subject that a remaining one refers to stays. The others go after those that refer to them.
+        // Keep subjects that a remaining subject references. Delete the others, with referencing subjects first.
         var remaining = _subjects.Except(unusedSubjects)
             .Concat(_targets.Values.SelectMany(targets => targets).Select(target => target.Subject));
         var needed = Dependencies.SortTopologically(remaining, GetReferencedSubjects);
@@ -107,7 +107,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         IEnumerable<string> GetReferencedSubjects(string subject) => references.GetValueOrDefault(subject) ?? [];
     }
 
-    /// <summary>A reference without a context means that of the subject that has it.</summary>
+    /// <summary>A reference without a schema context inherits the context of the referencing subject.</summary>
     private static string ResolveSubjectName(string subject, SchemaLink link) =>
         SchemaContexts.Within(SchemaContexts.Of(subject), link.Subject);
 
@@ -115,11 +115,11 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         SubjectResource subject, bool changesGlobalLevel, CancellationToken cancellation)
     {
         var before = await Schemas.Registry.GetAsync(Compatibility, subject.Name, cancellation);
-        var own = subject.Compatibility;
-        if (own is null && before.Own is not null)
+        var subjectLevel = subject.Compatibility;
+        if (subjectLevel is null && before.Own is not null)
         {
             var isPruned = plan.TryPrune($"compatibility of the subject '{subject.Name}'");
-            own = isPruned ? null : before.Own;
+            subjectLevel = isPruned ? null : before.Own;
         }
 
         var inherited = before.InForce;
@@ -133,8 +133,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             inherited = (await Schemas.Registry.GetAsync(Compatibility, context, cancellation)).InForce;
         }
 
-        PlanCompatibilityChange("subject", subject.Name, before.Own, own);
-        var level = own ?? inherited;
+        PlanCompatibilityChange("subject", subject.Name, before.Own, subjectLevel);
+        var level = subjectLevel ?? inherited;
         _levels[subject.Name] = (level, IsChanged: level != before.InForce);
     }
 
@@ -200,8 +200,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     {
         var name = subject.Name;
         var exists = _subjects.Contains(subject.Name);
-        var isKnown = exists && _targets[version].TrueForAll(target => _numbers.ContainsKey(target.Schema));
-        if (isKnown
+        var canQueryRegistry = exists && _targets[version].TrueForAll(target => _numbers.ContainsKey(target.Schema));
+        if (canQueryRegistry
             && await Schemas.FindVersionAsync(name, version, GetNumberedReferences(version), cancellation)
                 is { } number)
         {
@@ -217,7 +217,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         }
 
         List<string> problems;
-        var canRegistryCheck = isKnown && pending.Count == 0 && !_levels[name].IsChanged;
+        var canRegistryCheck = canQueryRegistry && pending.Count == 0 && !_levels[name].IsChanged;
         if (canRegistryCheck)
         {
             problems = [.. await Schemas.CheckAsync(name, version, GetNumberedReferences(version), cancellation)];
@@ -228,8 +228,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             problems = await CheckCompatibilityLocallyAsync(name, version, [.. registered, .. pending], cancellation);
         }
 
-        // An exported history may have been registered under another level. No client depends on a subject that does
-        // not exist yet.
+        // Accept incompatible exported versions in a new subject. They may have been registered under another
+        // compatibility level, and no client depends on a subject that does not exist yet.
         var isHistory = problems.Count > 0 && !exists && version.Number is not null;
         if (problems.Count > 0 && !isHistory)
         {
@@ -259,7 +259,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     private async Task RegisterUncheckedAsync(string subject, SchemaResource version, CancellationToken cancellation)
     {
-        var own = (await Schemas.Registry.GetAsync(Compatibility, subject, cancellation)).Own;
+        var subjectLevel = (await Schemas.Registry.GetAsync(Compatibility, subject, cancellation)).Own;
         try
         {
             await Schemas.Registry.SetAsync(Compatibility, subject, None, cancellation);
@@ -267,7 +267,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         }
         finally
         {
-            await Schemas.Registry.SetAsync(Compatibility, subject, own, CancellationToken.None);
+            await Schemas.Registry.SetAsync(Compatibility, subject, subjectLevel, CancellationToken.None);
         }
     }
 
@@ -311,7 +311,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             isRegistered: candidate.Line == 0);
     }
 
-    /// <param name="known">The versions that were met. Null stands for one whose references are being followed.</param>
+    /// <param name="known">The visited versions. A null value marks one still in progress, to detect cycles.</param>
     private async Task<List<ReferencedSchema>> LoadReferencedSchemasAsync(
         string subject,
         SchemaResource version,
@@ -336,8 +336,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     /// <summary>
-    /// Finds what references mean. Numbers differ between registries, so a version of the file with that number goes
-    /// first.
+    /// Resolves a version's references. Version numbers differ between registries, so a matching version in the file
+    /// takes precedence over one in the registry.
     /// </summary>
     private async Task<List<Target>> ResolveReferencesAsync(
         string subject, SchemaResource version, CancellationToken cancellation)
@@ -351,7 +351,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         foreach (var link in version.References)
         {
             var name = ResolveSubjectName(subject, link);
-            var inFile = version.Line == 0 ? [] : _wanted.GetValueOrDefault(name)?.Versions ?? [];
+            var isFromRegistry = version.Line == 0;
+            var inFile = isFromRegistry ? [] : _wanted.GetValueOrDefault(name)?.Versions ?? [];
             var schema = FindByNumber(inFile, link)
                 ?? FindByNumber(await GetRegisteredVersionsAsync(name, cancellation), link)
                 ?? FindByPosition(name, inFile, link)

@@ -6,8 +6,7 @@ using Milena.Schemas;
 namespace Milena.Operations.Resources;
 
 /// <summary>
-/// Reads and registers whole versions of subjects: with the metadata and rules that <see cref="SubjectRegistry"/>
-/// leaves aside.
+/// Reads and registers schema versions, including the metadata and rule sets that <see cref="SubjectRegistry"/> omits.
 /// </summary>
 internal sealed class SchemaResources(HttpClient http)
 {
@@ -21,31 +20,31 @@ internal sealed class SchemaResources(HttpClient http)
     public async Task<ResourceSet> ExportAsync(ResourceSet set, Action<string> note, CancellationToken cancellation)
     {
         var subjects = new List<SubjectResource>();
-        // SQL registers subjects for the topics that it makes for itself. Their names begin with an underscore.
+        // Skip the subjects of the SQL server's internal topics, whose names begin with an underscore.
         foreach (var name in (await ListAsync(cancellation)).Where(name => !name.StartsWith('_')))
         {
             subjects.Add(new(name, await ReadCompatibilityAsync(name), await ReadVersionsAsync(name, cancellation)));
         }
 
-        var general = await ReadCompatibilityAsync("");
+        var globalLevel = await ReadCompatibilityAsync("");
         return set with
         {
             Schemas = subjects,
-            Compatibility = general == RegistrySetting.Compatibility.Values[0] ? null : general,
+            Compatibility = globalLevel == RegistrySetting.Compatibility.Values[0] ? null : globalLevel,
         };
 
         async Task<string?> ReadCompatibilityAsync(string subject)
         {
             var path = subject.Length == 0 ? "config" : $"config/{Encode(subject)}";
-            var settings = await SendAllowingNotFoundAsync(HttpMethod.Get, path, null, cancellation);
-            var others = (settings as JsonObject ?? [])
+            var settings = await SendAllowingNotFoundAsync(HttpMethod.Get, path, body: null, cancellation);
+            var unexportedSettings = (settings as JsonObject ?? [])
                 .Select(pair => pair.Key)
                 .Except([RegistrySetting.Compatibility.Responded])
                 .ToList();
-            if (others.Count > 0)
+            if (unexportedSettings.Count > 0)
             {
                 var owner = subject.Length == 0 ? "the registry" : $"the subject '{subject}'";
-                note($"These settings of {owner} are left out: {string.Join(", ", others)}.");
+                note($"These settings of {owner} are left out: {string.Join(", ", unexportedSettings)}.");
             }
 
             return (string?)settings?[RegistrySetting.Compatibility.Responded];
@@ -95,7 +94,7 @@ internal sealed class SchemaResources(HttpClient http)
             CreateRequestBody(schema, references),
             cancellation))?["version"];
 
-    /// <returns>Why the registry would not take the schema; empty if it would.</returns>
+    /// <returns>The compatibility problems; empty if the schema is compatible.</returns>
     public async Task<IEnumerable<string>> CheckAsync(
         string subject,
         SchemaResource schema,
@@ -116,7 +115,7 @@ internal sealed class SchemaResources(HttpClient http)
             .DefaultIfEmpty("The registry does not say why.");
     }
 
-    /// <returns>The number of its version.</returns>
+    /// <returns>The version number that the registry assigned.</returns>
     public async Task<int> RegisterAsync(
         string subject,
         SchemaResource schema,

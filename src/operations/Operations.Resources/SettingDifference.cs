@@ -18,7 +18,7 @@ internal sealed class SettingDifference
         IReadOnlyDictionary<string, ConfigEntry> current,
         ResourcePlan plan)
     {
-        var own = SelectOwnSettings(owner, current).ToDictionary(setting => setting.Name);
+        var explicitSettings = SelectOwnSettings(owner, current).ToDictionary(setting => setting.Name);
         foreach (var (name, value) in wanted)
         {
             var before = current.GetValueOrDefault(name) is { } entry && entry.Source == GetConfigSource(owner)
@@ -43,18 +43,18 @@ internal sealed class SettingDifference
             RecordDataLossRisk(owner, name, current.GetValueOrDefault(name), value.Text);
         }
 
-        // The controller makes this setting by itself, and refuses to remove it.
+        // Never prune the cluster-wide min.insync.replicas: the controller creates it and refuses to remove it.
         if (owner == ConfigResource.AllBrokers)
         {
-            own.Remove("min.insync.replicas");
+            explicitSettings.Remove("min.insync.replicas");
         }
 
-        foreach (var (name, before) in own.Where(
+        foreach (var (name, before) in explicitSettings.Where(
             setting => !wanted.ContainsKey(setting.Key) && plan.TryPrune($"setting {setting.Key} of {owner}")))
         {
             Changes.Add(ConfigChange.Reset(name));
             Details.Add($"{name}: {ToExportedValue(before)} -> (default)");
-            RecordDataLossRisk(owner, name, before, null);
+            RecordDataLossRisk(owner, name, before, after: null);
         }
     }
 
@@ -62,7 +62,7 @@ internal sealed class SettingDifference
 
     public List<string> Details { get; } = [];
 
-    /// <summary>Null if no change can make brokers delete records.</summary>
+    /// <summary>A warning if a change may cause brokers to delete records; otherwise null.</summary>
     public string? Loss =>
         _risks.Count == 0 ? null : $"The change of {string.Join(" and ", _risks)} may delete records.";
 
@@ -92,8 +92,8 @@ internal sealed class SettingDifference
             : new Given(setting.Value ?? "");
 
     /// <summary>
-    /// Leaves out the lists of throttled replicas: they belong to a reassignment that runs, and name this cluster's
-    /// brokers.
+    /// Selects the settings made directly on the resource. Omits throttled replica lists, which belong to a running
+    /// reassignment and contain this cluster's broker ids.
     /// </summary>
     private static IEnumerable<ConfigEntry> SelectOwnSettings(
         ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) => settings.Values
@@ -109,7 +109,7 @@ internal sealed class SettingDifference
         _ => ConfigSource.AllBrokers,
     };
 
-    /// <summary>Brokers report a value as they have parsed it: <c>0.50</c> comes back as <c>0.5</c>.</summary>
+    /// <summary>Compares parsed values, because brokers normalize them: <c>0.50</c> is reported as <c>0.5</c>.</summary>
     private static bool HasValue(ConfigEntry setting, string value) =>
         ParseValue(setting.Type, setting.Value ?? "").Equals(ParseValue(setting.Type, value));
 

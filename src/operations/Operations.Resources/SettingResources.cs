@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>The settings that apply to all brokers, and those of groups.</summary>
+/// <summary>Exports cluster-wide broker settings and group settings, and plans changes to them.</summary>
 internal sealed class SettingResources(ResourceServers servers)
 {
     public async Task<SettingsResource> ExportClusterAsync(CancellationToken cancellation)
@@ -16,7 +16,7 @@ internal sealed class SettingResources(ResourceServers servers)
     {
         var described =
             await servers.Admin.DescribeConfigsAsync(await ListGroupsAsync(cancellation), cancellation: cancellation);
-        // Older brokers know no settings of groups.
+        // Older brokers do not support group settings, so those errors are ignored.
         if (described.Errors.Values.Any(
             error => error.Code is not (ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion)))
         {
@@ -41,10 +41,10 @@ internal sealed class SettingResources(ResourceServers servers)
 
         if (wanted.Groups is { } groups)
         {
-            var others = (await ExportGroupsAsync(cancellation))
+            var groupsNotInFile = (await ExportGroupsAsync(cancellation))
                 .ExceptBy(groups.Select(group => group.Name), group => group.Name);
             foreach (var group in groups.Concat(
-                others.Select(other => new SettingsResource(other.Name, new Dictionary<string, Given>()))))
+                groupsNotInFile.Select(other => new SettingsResource(other.Name, new Dictionary<string, Given>()))))
             {
                 await PlanSettingsAsync("group", ConfigResource.Group(group.Name), group, plan, cancellation);
             }
@@ -82,7 +82,7 @@ internal sealed class SettingResources(ResourceServers servers)
         });
     }
 
-    /// <summary>A group can have settings before it exists. Only newer brokers list those.</summary>
+    /// <summary>Lists groups that may have settings. Only newer brokers include groups that do not exist yet.</summary>
     private async Task<IEnumerable<ConfigResource>> ListGroupsAsync(CancellationToken cancellation)
     {
         try

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>What a statement defines, derived from its words alone, so that it works for every server's SQL.</summary>
+/// <summary>Identifies what a SQL statement defines. Uses only tokens, not a parser, to work with any server.</summary>
 internal sealed partial class SqlDefinition
 {
     public const string Type = "type";
@@ -87,15 +87,15 @@ internal sealed partial class SqlDefinition
     /// </summary>
     public string Kind { get; }
 
-    /// <summary>As the server stores it.</summary>
+    /// <summary>The name of the defined object, normalized the way the server stores it.</summary>
     public string Name { get; }
 
     public bool IsSource => Kind is "stream" or "table" or View;
 
-    /// <summary>Of a <c>SET</c>.</summary>
+    /// <summary>The value assigned by a <c>SET</c> statement.</summary>
     public string Value => Unquote(_words[^1]);
 
-    /// <summary>The streams and tables that it selects from.</summary>
+    /// <summary>The streams and tables that the statement selects from.</summary>
     public IEnumerable<string> Reads
     {
         get
@@ -147,7 +147,7 @@ internal sealed partial class SqlDefinition
     public bool Mentions(string name) => _words.Contains(name);
 
     /// <summary>
-    /// Ignores comments, blanks, the case of words, other names of the same type, <c>OR REPLACE</c> and
+    /// Compares two statements. Ignores comments, whitespace, case, type aliases, <c>OR REPLACE</c> and
     /// <c>IF NOT EXISTS</c>.
     /// </summary>
     public bool IsSameAs(SqlDefinition other) =>
@@ -171,6 +171,7 @@ internal sealed partial class SqlDefinition
 
     private static string Unquote(string text) => text[1..^1].Replace("''", "'", StringComparison.Ordinal);
 
+    /// <summary>Matches one token: a comment, a string literal, a quoted identifier, a word or a symbol.</summary>
     [GeneratedRegex("""(?<comment>--.*|/\*[\s\S]*?\*/)|('[^']*')+|(`[^`]*`)+|("[^"]*")+|[\w@$]+|\S""")]
     private static partial Regex Word();
 }
