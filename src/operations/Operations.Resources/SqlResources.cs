@@ -4,10 +4,10 @@ using Milena.Operations.Sql;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>Types, streams, tables and persistent queries, compared by the statements that have made them.</summary>
+/// <summary>Exports and plans SQL types, streams, tables and queries by comparing their defining statements.</summary>
 internal sealed class SqlResources(ResourceServers servers)
 {
-    /// <summary>The server makes this stream by itself.</summary>
+    /// <summary>The stream that the server creates automatically.</summary>
     private const string ProcessingLog = "KSQL_PROCESSING_LOG";
 
     private readonly List<Step> _steps = [];
@@ -49,35 +49,35 @@ internal sealed class SqlResources(ResourceServers servers)
     {
         var existing = await ReadDeployedStatementsAsync(cancellation);
         var wanted = ParseSteps(file, plan);
-        var strays = existing.FindAll(deployed => deployed.Definition.Kind != SqlDefinition.Alter
+        var notInFile = existing.FindAll(deployed => deployed.Definition.Kind != SqlDefinition.Alter
             && !wanted.Exists(other => IsSameObject(other.Definition, deployed)));
         foreach (var step in wanted)
         {
-            PlanStep(step, existing, strays, plan);
+            PlanStep(step, existing, notInFile, plan);
         }
 
         await CheckSettingsAsync(plan, cancellation);
         plan.UsedTopics.Add(
-            existing.Except(strays)
+            existing.Except(notInFile)
                 .Where(kept => kept.Definition.IsSource)
                 .Select(source => source.Topic)
                 .OfType<string>());
         await FindNewTopicsAsync(file, existing, plan, cancellation);
 
-        // In reverse, so that each goes before what it reads.
-        foreach (var stray in Enumerable.Reverse(strays))
+        // Drop in reverse order, so that each object is dropped before the sources that it reads.
+        foreach (var obsolete in Enumerable.Reverse(notInFile))
         {
-            var kind = stray.Definition.Kind;
-            var name = stray.Definition.Name;
-            if (plan.Options.Prune && wanted.Exists(step => IsUsedBy(stray.Definition, step.Definition)))
+            var kind = obsolete.Definition.Kind;
+            var name = obsolete.Definition.Name;
+            if (plan.Options.Prune && wanted.Exists(step => IsUsedBy(obsolete.Definition, step.Definition)))
             {
                 plan.Reject(
                     null, $"The {kind} {name} cannot be pruned: statements of the file use it. Add its own statement.");
             }
 
-            var statement = FormatDrop(stray);
+            var statement = FormatDrop(obsolete);
             plan.Delete(
-                kind, name, DescribeLoss(stray), stop => ExecuteStatementAsync(statement, [], stop), [statement]);
+                kind, name, DescribeLoss(obsolete), stop => ExecuteStatementAsync(statement, [], stop), [statement]);
         }
 
         if (_steps.Count > 0 && plan.Options.DryRun is { } dryRun)
@@ -117,7 +117,7 @@ internal sealed class SqlResources(ResourceServers servers)
     private static string FormatTerminate(Existing query) => $"TERMINATE {QuoteIdentifier(query.Query!.Id)};";
 
     /// <summary>
-    /// Whether a statement is about something that exists. An <c>INSERT INTO</c> has no name but its text.
+    /// Whether a statement defines the given existing object. An <c>INSERT INTO</c> is identified by its text.
     /// </summary>
     private static bool IsSameObject(SqlDefinition wanted, Existing existing) => existing.Definition switch
     {
@@ -161,14 +161,14 @@ internal sealed class SqlResources(ResourceServers servers)
         return wanted;
     }
 
-    private void PlanStep(Step step, List<Existing> existing, List<Existing> strays, ResourcePlan plan)
+    private void PlanStep(Step step, List<Existing> existing, List<Existing> notInFile, ResourcePlan plan)
     {
         var wanted = step.Definition;
         var name = step.Definition.Name;
         var before = existing.Find(deployed => IsSameObject(wanted, deployed));
         if (before is null)
         {
-            PlanNewStatement(step, strays, plan);
+            PlanNewStatement(step, notInFile, plan);
         }
         else if (before.Definition.IsSameAs(wanted))
         {
@@ -199,7 +199,7 @@ internal sealed class SqlResources(ResourceServers servers)
         }
     }
 
-    private void PlanNewStatement(Step step, List<Existing> strays, ResourcePlan plan)
+    private void PlanNewStatement(Step step, List<Existing> notInFile, ResourcePlan plan)
     {
         var kind = step.Definition.Kind;
         if (kind == SqlDefinition.Alter)
@@ -210,21 +210,24 @@ internal sealed class SqlResources(ResourceServers servers)
 
         if (kind == SqlDefinition.Insert)
         {
-            TerminateReplacedInserts(step, strays, plan);
+            TerminateReplacedInserts(step, notInFile, plan);
         }
 
         AddStep(ChangeAction.Create, kind, step, plan);
     }
 
-    /// <summary>An edited INSERT INTO is a new query. Beside the old one, it would write each record again.</summary>
-    private void TerminateReplacedInserts(Step step, List<Existing> strays, ResourcePlan plan)
+    /// <summary>
+    /// Terminates the previous version of an edited INSERT INTO. The edit creates a new query, and running both would
+    /// write every record twice.
+    /// </summary>
+    private void TerminateReplacedInserts(Step step, List<Existing> notInFile, ResourcePlan plan)
     {
         var wanted = step.Definition;
         var name = wanted.Name;
-        var replaced = strays.FindAll(stray =>
-            stray.Definition.Kind == wanted.Kind
-                && stray.Definition.Name == name
-                && stray.Definition.Reads.SequenceEqual(wanted.Reads));
+        var replaced = notInFile.FindAll(deployed =>
+            deployed.Definition.Kind == wanted.Kind
+                && deployed.Definition.Name == name
+                && deployed.Definition.Reads.SequenceEqual(wanted.Reads));
         foreach (var old in replaced)
         {
             if (!plan.Options.Prune)
@@ -234,7 +237,7 @@ internal sealed class SqlResources(ResourceServers servers)
                     $"The query {old.Query!.Id} writes the same source into {name}. Terminate it, or use --prune.");
             }
 
-            strays.Remove(old);
+            notInFile.Remove(old);
             plan.Add(new(
                 ChangeAction.Delete,
                 wanted.Kind,
@@ -326,17 +329,17 @@ internal sealed class SqlResources(ResourceServers servers)
         List<SqlDefinition> all =
             [.. existing.Select(deployed => deployed.Definition), .. _steps.Select(step => step.Definition)];
         var errors = dryRun(topics, all.ConvertAll(sql => sql.Text));
-        var unknown = new HashSet<string> { ProcessingLog };
-        foreach (var (at, definition) in all.Index())
+        var unavailableNames = new HashSet<string> { ProcessingLog };
+        foreach (var (index, definition) in all.Index())
         {
-            var dependsOnUnknown = unknown.Any(definition.Mentions);
-            if (errors[at] is not { } error)
+            var dependsOnUnknown = unavailableNames.Any(definition.Mentions);
+            if (errors[index] is not { } error)
             {
                 continue;
             }
 
-            unknown.Add(definition.Name);
-            if (at < existing.Count)
+            unavailableNames.Add(definition.Name);
+            if (index < existing.Count)
             {
                 continue;
             }
@@ -349,14 +352,14 @@ internal sealed class SqlResources(ResourceServers servers)
             else
             {
                 plan.Reject(
-                    _steps[at - existing.Count].Resource,
+                    _steps[index - existing.Count].Resource,
                     $"The statement for {definition.Name}: {SqlScript.WithoutPosition(error)}");
             }
         }
     }
 
     /// <summary>
-    /// The dry run has neither the server's custom functions and settings, nor the registry's schemas.
+    /// Whether an error may be caused by the dry run, which lacks the server's functions, settings and schemas.
     /// </summary>
     private static bool IsDryRunLimitation(SqlDefinition definition, string error)
     {
@@ -376,7 +379,7 @@ internal sealed class SqlResources(ResourceServers servers)
         await configured.ExecuteAsync(statement, cancellation);
     }
 
-    /// <summary>The statements that make what the server has, each after those that it needs.</summary>
+    /// <summary>Reads the statements that define the server's objects, in dependency order.</summary>
     private async Task<List<Existing>> ReadDeployedStatementsAsync(CancellationToken cancellation)
     {
         using var sql = new SqlClient(servers.Sql());
@@ -384,7 +387,7 @@ internal sealed class SqlResources(ResourceServers servers)
         var types = (await SqlCatalog.LoadTypesAsync(sql, cancellation))
             .Select(statement => new Existing(new(statement), null));
         var queries = catalog.Queries.Select(query => new Existing(new(query.Statement), query)).ToList();
-        // The statement of an altered source has its ALTERs behind it.
+        // The server returns an altered source's CREATE statement followed by its ALTER statements.
         var sources = catalog.Sources.Where(source => source.Name != ProcessingLog).ToDictionary(
             source => source.Name,
             source => SqlScript.Split(source.Statement)
@@ -409,10 +412,10 @@ internal sealed class SqlResources(ResourceServers servers)
         }
     }
 
-    /// <param name="Query">The query that the statement has started; null if it has none, or that has ended.</param>
-    /// <param name="Topic">That of a stream or table, as the server reports it.</param>
+    /// <param name="Query">The statement's running query, if any.</param>
+    /// <param name="Topic">The topic of a stream or table, as the server reports it.</param>
     private sealed record Existing(SqlDefinition Definition, CatalogQuery? Query, string? Topic = null);
 
-    /// <param name="Settings">Those that SET statements before it have made.</param>
+    /// <param name="Settings">The settings in effect from preceding SET statements.</param>
     private sealed record Step(SqlResource Resource, SqlDefinition Definition, Dictionary<string, string> Settings);
 }

@@ -6,7 +6,7 @@ using Milena.Operations.Topics;
 
 namespace Milena.Operations.Resources;
 
-/// <summary>Topics with their partitions, replicas and settings.</summary>
+/// <summary>Exports topics, and plans the changes that make them match a resource file.</summary>
 internal sealed partial class TopicResources(ResourceServers servers)
 {
     private const string Kind = "topic";
@@ -68,8 +68,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
             }
         }
 
-        // One request for each topic: brokers limit the partitions of a request, and the plan creates them one by one
-        // too.
+        // Validate one topic per request, which is also how the plan creates them. Brokers limit the number of
+        // partitions in a request.
         var byName = wanted.ToDictionary(topic => topic.Name);
         foreach (var topic in created)
         {
@@ -79,7 +79,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
             RejectErrors(validation, name => name);
         }
 
-        // Brokers compare a new name only with the topics that exist.
+        // Check for name collisions among the new topics, because brokers check only against existing topics.
         foreach (var collidingNames in created.GroupBy(
             topic => TopicNames.CollisionKey(topic.Name), topic => topic.Name))
         {
@@ -107,9 +107,9 @@ internal sealed partial class TopicResources(ResourceServers servers)
 
     public async Task PruneAsync(IReadOnlyList<TopicResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
-        var others = (await ListUserTopicsAsync(cancellation))
+        var topicsNotInFile = (await ListUserTopicsAsync(cancellation))
             .ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
-        foreach (var topic in others.Where(topic => !plan.UsedTopics.Contains(topic.Name)))
+        foreach (var topic in topicsNotInFile.Where(topic => !plan.UsedTopics.Contains(topic.Name)))
         {
             plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
         }
@@ -122,11 +122,11 @@ internal sealed partial class TopicResources(ResourceServers servers)
             return servers.Admin.DeleteTopicAsync(topic.Name, cancellation);
         }
 
-        // By id, so that a topic that was created again under this name since the plan stays.
+        // Delete by id, to spare a topic that was recreated under this name after the plan was made.
         return servers.Admin.DeleteTopicAsync(topic.Id, cancellation);
     }
 
-    /// <summary>A partition that moves has more replicas for a while.</summary>
+    /// <summary>Uses the minimum, because a partition has extra replicas while it is being reassigned.</summary>
     private static int GetReplicationFactor(TopicDescription topic) =>
         topic.Partitions.Min(partition => partition.Replicas.Count);
 
@@ -184,7 +184,7 @@ internal sealed partial class TopicResources(ResourceServers servers)
     }
 
     /// <summary>
-    /// The topics of users. Those in which brokers and services keep their state are neither exported nor pruned.
+    /// Lists user topics. The internal topics of brokers and services are neither exported nor pruned.
     /// </summary>
     private async Task<List<TopicListing>> ListUserTopicsAsync(CancellationToken cancellation)
     {
@@ -205,8 +205,8 @@ internal sealed partial class TopicResources(ResourceServers servers)
         || name.EndsWith("ksql_processing_log", StringComparison.Ordinal);
 
     /// <summary>
-    /// Workers do not tell the names of their topics. They are taken to be three compacted ones whose names differ only
-    /// in the word for their job, such as <c>docker-connect-configs</c>, <c>docker-connect-offsets</c> and
+    /// Guesses the internal topics of Connect workers, which do not report them. Looks for three compacted topics whose
+    /// names differ only in their role, such as <c>docker-connect-configs</c>, <c>docker-connect-offsets</c> and
     /// <c>docker-connect-status</c>.
     /// </summary>
     private async Task<HashSet<string>> FindWorkerTopicsAsync(
@@ -230,10 +230,11 @@ internal sealed partial class TopicResources(ResourceServers servers)
         ];
     }
 
+    /// <summary>Matches the last whole word "config", "offset" or "status", in singular or plural.</summary>
     [GeneratedRegex("(?<![a-z])(?<job>config|offset|status)(e?s)?(?![a-z])", RegexOptions.RightToLeft)]
     private static partial Regex JobInName();
 
-    /// <summary>All settings by topic, with the note, which brokers report only when it is asked for by name.</summary>
+    /// <summary>Reads all topic settings, including the topic note, which must be requested separately.</summary>
     private async Task<Dictionary<string, Dictionary<string, ConfigEntry>>> ReadSettingsAsync(
         List<string> topics, CancellationToken cancellation)
     {

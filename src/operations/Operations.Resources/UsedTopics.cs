@@ -9,13 +9,12 @@ internal sealed class UsedTopics
     private readonly List<Predicate<string>> _patterns = [];
 
     /// <summary>
-    /// The resources whose topics are not known, each with the reason. While there is one, no topic or subject may be
-    /// pruned.
+    /// The resources whose topics are unknown, each with the reason. Any entry blocks pruning of topics and subjects.
     /// </summary>
     public List<(Resource Resource, string Reason)> Unknown { get; } = [];
 
     /// <summary>
-    /// Whether a converter names subjects after its records alone. Any subject without a dash may then be used.
+    /// Whether a converter uses RecordNameStrategy. If so, any subject without a dash may be in use.
     /// </summary>
     public bool HasRecordSubjects { get; set; }
 
@@ -26,8 +25,8 @@ internal sealed class UsedTopics
     public bool Contains(string topic) => _names.Contains(topic) || _patterns.Exists(matches => matches(topic));
 
     /// <summary>
-    /// After its topic and a dash, a subject has <c>key</c>, <c>value</c> or the name of a record. It may be in any
-    /// context.
+    /// Whether a subject may be in use. Subjects have the form <c>TOPIC-key</c>, <c>TOPIC-value</c> or
+    /// <c>TOPIC-RECORD</c>, with an optional context prefix that ends in a colon.
     /// </summary>
     public bool ContainsSubject(string subject)
     {

@@ -9,13 +9,13 @@ namespace Milena.Operations.Access;
 /// <param name="Name">Such as <c>producer_byte_rate</c>.</param>
 public sealed record Quota(QuotaEntity Entity, string Name, double Value);
 
-/// <summary>A user that has a password in the cluster, or that rules or <c>super.users</c> name.</summary>
-/// <param name="Name">As in <see cref="RuleText.UserOf"/>.</param>
-/// <param name="Mechanisms">Those for which it has a password.</param>
-/// <param name="Rules">How many rules name it.</param>
+/// <summary>A user who has a SCRAM password, or who appears in an ACL or in <c>super.users</c>.</summary>
+/// <param name="Name">The name as formatted by <see cref="RuleText.UserOf"/>.</param>
+/// <param name="Mechanisms">The SCRAM mechanisms for which the user has a password.</param>
+/// <param name="Rules">The number of ACLs for the user.</param>
 public sealed record KnownUser(string Name, IReadOnlyList<ScramMechanism> Mechanisms, int Rules, bool IsSuper);
 
-/// <summary>What the console and the command line do with rules, users and quotas.</summary>
+/// <summary>ACL, user and quota operations shared by the console and the command line.</summary>
 public static class AccessAdministration
 {
     /// <summary>The name that selects the default quota, which applies to entities without their own.</summary>
@@ -30,7 +30,7 @@ public static class AccessAdministration
         _ => "unknown",
     };
 
-    /// <summary>The entity that users mean by these names.</summary>
+    /// <summary>Creates a quota entity from user input, in which "default" selects the default quota.</summary>
     public static QuotaEntity EntityOf(string? user, string? clientId, string? ip)
     {
         return new QuotaEntity(ResolveDefault(user), ResolveDefault(clientId), ResolveDefault(ip));
@@ -55,7 +55,7 @@ public static class AccessAdministration
         ];
     }
 
-    /// <summary>Says where the names of a quota most likely do not mean what their author meant.</summary>
+    /// <summary>Warns about names that contain <c>*</c>, which is not a wildcard in quotas.</summary>
     public static IEnumerable<string> WarningsFor(QuotaEntity entity) =>
         new[] { entity.User, entity.ClientId }.Where(name => name?.Contains('*') == true).Select(name =>
             $"The * in '{name}' is no wildcard: the quota is only for this very name. For all without a quota of their own, write '{Default}'.");
@@ -127,14 +127,14 @@ public static class AccessAdministration
                 return false;
             }
 
-            // Brokers do not tell a client its principal. A client with a right that no rule and no setting gives is a
-            // super user.
+            // A client cannot query its own principal. Infer that it is a super user if it has ClusterAction although
+            // no ACL or setting grants that.
             var isSuper = allowed.Contains(AclOperation.ClusterAction)
                 && !rules.Any(
                     rule => rule is
                     {
-                        Permission: AclPermission.Allow, Operation: AclOperation.All
-                        or AclOperation.ClusterAction
+                        Permission: AclPermission.Allow,
+                        Operation: AclOperation.All or AclOperation.ClusterAction,
                     })
                 && await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false)
                     is [{ Policy.AllowWithoutRule: false }, ..];
@@ -142,8 +142,7 @@ public static class AccessAdministration
         }
 
         /// <summary>
-        /// The settings that decide about access, for each broker that tells them to this client, in the order of their
-        /// ids.
+        /// Reads the authorization settings of each broker that shows them to this client, ordered by broker id.
         /// </summary>
         public async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> ListPoliciesAsync(
             CancellationToken cancellation = default)
@@ -163,8 +162,8 @@ public static class AccessAdministration
             return
             [
                 .. ids.Select(id => (Id: id, Settings: described.Values.GetValueOrDefault(ConfigResource.Broker(id))))
-                    // Apache Kafka hides the values of these settings, as of all that its brokers do not define
-                    // themselves.
+                    // Skip brokers that hide these values. Apache Kafka treats every setting that the broker itself
+                    // does not define as sensitive.
                     .Where(broker => broker.Settings?.Values.Any(setting => setting.IsSensitive) == false)
                     .Select(broker => (broker.Id, ParsePolicy(broker.Settings!)))
             ];
@@ -211,7 +210,7 @@ public static class AccessAdministration
         }
 
         /// <summary>
-        /// What an administrator should know before deleting a user; null where there is no such user.
+        /// Returns the warnings to show before deleting a user; null if the user does not exist.
         /// </summary>
         public async Task<IReadOnlyList<string>?> WarnOfDeletingAsync(
             string user, CancellationToken cancellation = default)

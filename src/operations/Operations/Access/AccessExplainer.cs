@@ -27,7 +27,7 @@ public sealed class AccessExplainer
         _client = new Requester(ParsePrincipal(query), query.Host ?? "");
     }
 
-    /// <summary>Whether the broker has a directory, and cannot tell the user's groups from it.</summary>
+    /// <summary>Whether the broker has a user directory configured, but cannot read the user's groups from it.</summary>
     private bool IsDirectoryUnreachable => _policy.Directory is GroupsReport { Groups: null };
 
     /// <summary>The user's groups as principals.</summary>
@@ -37,7 +37,10 @@ public sealed class AccessExplainer
 
     private bool IsAllowed => Decisions.All(decision => decision.Decision.IsAllowed);
 
-    /// <summary>Describe is listed only where a rule denies it, since the other rights imply it.</summary>
+    /// <summary>
+    /// The decision for each required permission. Describe is included only if an ACL denies it, because the other
+    /// permissions imply it.
+    /// </summary>
     private IEnumerable<(AclRule Need, AccessDecision Decision)> Decisions =>
         _query.Needs.SelectMany(need => new[] { need, need with { Operation = AclOperation.Describe } })
             .Select(need => (Need: need, Decision: Decide(need, _rules)))
@@ -45,8 +48,8 @@ public sealed class AccessExplainer
                 entry => entry.Need.Operation != AclOperation.Describe
                     || entry.Decision is { IsAllowed: false, Ground: AccessReason.Rule });
 
-    /// <exception cref="FormatException">The host is no IP address.</exception>
-    /// <exception cref="ClientException">The client that asks may not describe the cluster.</exception>
+    /// <exception cref="FormatException">The host is not an IP address.</exception>
+    /// <exception cref="ClientException">The caller is not authorized to describe the cluster.</exception>
     public static async Task<AccessResult> RequestAsync(
         AdminClient admin, AccessQuery query, CancellationToken cancellation = default)
     {
@@ -64,10 +67,10 @@ public sealed class AccessExplainer
         if (await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) is not { } rules)
         {
             return new(
-                true,
-                FormatSummary(query, true),
-                [],
-                [],
+                IsAllowed: true,
+                FormatSummary(query, isAllowed: true),
+                Checks: [],
+                Fixes: [],
                 ["The cluster has no authorizer, so every client may do everything."]);
         }
 
@@ -112,7 +115,7 @@ public sealed class AccessExplainer
     private static Principal ParsePrincipal(AccessQuery query) =>
         Principal.Parse(AccessGrant.PrincipalOf(query.User)).In(query.MemberOf);
 
-    /// <summary>The policy of each broker, with what its directory says of the user.</summary>
+    /// <summary>Reads each broker's policy, including the user's groups from that broker's directory.</summary>
     private static async Task<IReadOnlyList<(int Broker, AccessPolicy Policy)>> ReadPoliciesAsync(
         AdminClient admin, Principal user, CancellationToken cancellation)
     {
@@ -166,7 +169,7 @@ public sealed class AccessExplainer
         return summary + ".";
     }
 
-    // The enumerations of the client and of the broker both have Kafka's numbers.
+    // The casts are safe because both the client's and the broker's enums use Kafka's protocol values.
     private static AccessRule ToBrokerRule(AclRule rule) => new(
         (ResourceType)rule.ResourceType, rule.ResourceName, (RulePattern)rule.Pattern, rule.Principal, rule.Host,
         (Operation)rule.Operation,
@@ -179,6 +182,7 @@ public sealed class AccessExplainer
 
     private static Resource ToResource(AclRule need) => new((ResourceType)need.ResourceType, need.ResourceName);
 
+    /// <summary>Matches all ACLs that cover the resource: any principal and host (null), operation and permission (1).</summary>
     private static RuleFilter CreateMatchFilter(AclRule need) =>
         new((sbyte)need.ResourceType, need.ResourceName, (sbyte)AclPattern.Match, null, null, 1, 1);
 
@@ -203,11 +207,11 @@ public sealed class AccessExplainer
 
     private AccessDecision Decide(AclRule need, IEnumerable<AclRule> rules)
     {
-        var inForce = CreateMatchFilter(need);
+        var resourceFilter = CreateMatchFilter(need);
         return _policy.Explain(
             [
                 .. rules.Select(ToBrokerRule)
-                    .Where(rule => inForce.Takes(rule) || rule.ResourceType == ResourceType.Cluster),
+                    .Where(rule => resourceFilter.Takes(rule) || rule.ResourceType == ResourceType.Cluster),
             ],
             _client,
             (Operation)need.Operation,
@@ -225,12 +229,12 @@ public sealed class AccessExplainer
         { Ground: AccessReason.Rule, IsAllowed: true } => $"An ACL allows it: {FormatRules(decision.Rules)}.",
         { Ground: AccessReason.Rule } => $"An ACL denies it, whatever others allow: {FormatRules(decision.Rules)}.",
         { IsAllowed: true } => $"No ACL is for this {RuleText.WordOf(need.ResourceType)}, and {AccessPolicy.AllowWithoutRuleSetting} is true.",
-        _ when Decide(need, [.. _rules, need]) is { Ground: AccessReason.AuditTopic } anyway =>
-            DescribeDecision(need, anyway),
+        _ when Decide(need, [.. _rules, need]) is { Ground: AccessReason.AuditTopic } decisionWithAcl =>
+            DescribeDecision(need, decisionWithAcl),
         _ => string.Join(' ', DescribeNearMisses(need).Prepend("No ACL allows it.")),
     };
 
-    /// <summary>Rules that would allow it if they were read as their authors most likely meant them.</summary>
+    /// <summary>Describes ACLs that would grant the permission but for a likely mistake in host, case or wildcard.</summary>
     private IEnumerable<string> DescribeNearMisses(AclRule need)
     {
         foreach (var rule in _rules.Where(
@@ -272,9 +276,9 @@ public sealed class AccessExplainer
             .SelectMany(decision => decision.Decision.Rules)
             .Select(ToClientRule)
             .Distinct().ToList();
-        // A client may still lack a rule that allows, once the rules that deny are gone.
+        // Removing the Deny ACLs may not be enough: the client may also need an Allow ACL.
         var remainingRules = _rules.Except(denying).ToList();
-        // A user whose rules name hosts is not meant to come from everywhere.
+        // If the user's ACLs are restricted to hosts, restrict the suggested ACLs too.
         var isBoundToHosts = remainingRules.Exists(
             rule => rule is { Permission: AclPermission.Allow, Host: not "*" }
                 && rule.Principal == $"{_client.Principal}");
@@ -350,16 +354,16 @@ public sealed class AccessExplainer
             yield return $"{_client.Principal} is a member of {string.Join(", ", Memberships)}.";
         }
 
-        // A token is seen only by the broker that its client shows it to.
-        var others = _rules.Where(rule => _query.Needs.Any(need => CreateMatchFilter(need).Takes(ToBrokerRule(rule))))
+        // The groups in the client's token are not known here, so list the groups that would change the result.
+        var decisiveGroups = _rules.Where(rule => _query.Needs.Any(need => CreateMatchFilter(need).Takes(ToBrokerRule(rule))))
             .Select(rule => rule.Principal)
             .Union(_policy.SuperUsers)
             .Where(IsForGroup)
             .Where(group => IsAllowedAsMember(group) != isAllowed)
             .ToList();
-        if (others.Count > 0)
+        if (decisiveGroups.Count > 0)
         {
-            yield return $"As a member of {string.Join(" or ", others)}, by its token or in a directory, the client may{(isAllowed ? " not" : "")}.";
+            yield return $"As a member of {string.Join(" or ", decisiveGroups)}, by its token or in a directory, the client may{(isAllowed ? " not" : "")}.";
         }
     }
 }

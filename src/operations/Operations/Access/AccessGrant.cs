@@ -40,23 +40,23 @@ public sealed record AccessScope
 /// <summary>Builds access rules from a user, the operations as the user types them, and a set of resources.</summary>
 public static class AccessGrant
 {
-    /// <summary>All that a producer needs of its topics and its transactional id.</summary>
+    /// <summary>Shorthand for the permissions that a producer needs on its topics and transactional id.</summary>
     public const string Produce = "produce";
 
-    /// <summary>All that a consumer needs of its topics and its group.</summary>
+    /// <summary>Shorthand for the permissions that a consumer needs on its topics and group.</summary>
     public const string Consume = "consume";
 
     /// <summary>The operations that a rule can name.</summary>
     public static IReadOnlyList<AclOperation> Operations { get; } =
         [.. Enum.GetValues<AclOperation>().Where(operation => operation > AclOperation.Any)];
 
-    /// <summary>The words that <see cref="RulesFor"/> takes.</summary>
+    /// <summary>The operation names and shorthands that <see cref="RulesFor"/> accepts.</summary>
     public static IReadOnlyList<string> Words { get; } = [Produce, Consume, .. Operations.Select(WordOf)];
 
     /// <summary>The principal of a rule. A name without a type gets <c>User:</c>.</summary>
     public static string PrincipalOf(string user) => user.Contains(':') ? user : $"User:{user}";
 
-    /// <summary>As users write an operation: <c>describe-configs</c>.</summary>
+    /// <summary>Returns an operation's kebab-case name, such as <c>describe-configs</c>.</summary>
     public static string WordOf(AclOperation operation)
     {
         var word = new StringBuilder();
@@ -75,7 +75,7 @@ public static class AccessGrant
 
     /// <summary>The rules that allow or deny a user the operations on each of the resources.</summary>
     /// <exception cref="FormatException">
-    /// A word is no operation, or there is no resource that it could be for.
+    /// An operation name is unknown, or applies to none of the resources.
     /// </exception>
     public static IReadOnlyList<AclRule> RulesFor(
         string user,

@@ -2,14 +2,14 @@ using Milena.Client;
 
 namespace Milena.Operations.Access;
 
-/// <summary>May this client consume from a topic, or produce to it?</summary>
-/// <param name="User">As it logs in, or a principal.</param>
+/// <summary>A request to check whether a client may consume from or produce to a topic.</summary>
+/// <param name="User">A login name or a full principal.</param>
 public sealed record AccessQuery(string User, bool Produces, string Topic)
 {
     /// <summary>The client's IP address; null for an address that no rule names.</summary>
     public string? Host { get; init; }
 
-    /// <summary>The groups of users that the client's token names. The broker tells those of its directory.</summary>
+    /// <summary>The user groups in the client's token. Directory groups are read from the broker instead.</summary>
     public IReadOnlyList<string> MemberOf { get; init; } = [];
 
     /// <summary>The group of a consumer, or the one for which a transactional producer commits offsets.</summary>
@@ -47,7 +47,7 @@ public sealed record AccessFix(AclRule Rule)
 
 /// <param name="Summary">The response in one sentence.</param>
 /// <param name="Fixes">
-/// All of them together let the client in. Empty where it is allowed, or where no rule should let it in.
+/// The ACL changes that together grant access. Empty if access is already allowed, or ACL changes are not the remedy.
 /// </param>
 /// <param name="Notes">What else could change the response.</param>
 public sealed record AccessResult(

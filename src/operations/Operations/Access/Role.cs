@@ -4,12 +4,12 @@ using static Milena.Client.AclOperation;
 
 namespace Milena.Operations.Access;
 
-/// <summary>A set of rights under one of Confluent's names. The cluster has it as ordinary access rules.</summary>
+/// <summary>A set of permissions named after a Confluent role. The cluster stores it as ordinary ACLs.</summary>
 /// <param name="IsForCluster">
 /// Whether the role covers all resources of the cluster. Otherwise it is granted on named ones.
 /// </param>
 /// <param name="Rights">
-/// Without Describe and DescribeConfigs where another operation implies them, so that roles share few rules.
+/// The operations by resource type. Implied Describe and DescribeConfigs are omitted to reduce overlap between roles.
 /// </param>
 public sealed record Role(
     string Name, string Summary, bool IsForCluster, IReadOnlyDictionary<AclResourceType, AclOperation[]> Rights)
@@ -22,7 +22,7 @@ public sealed record Role(
         IncludesCluster = true,
     };
 
-    /// <summary>The wider roles first.</summary>
+    /// <summary>The built-in roles, from broadest to narrowest.</summary>
     public static IReadOnlyList<Role> Predefined { get; } =
     [
         DefineRole(

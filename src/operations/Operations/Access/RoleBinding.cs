@@ -3,18 +3,18 @@ using Milena.Client;
 namespace Milena.Operations.Access;
 
 /// <summary>
-/// A role that a user or a group has, on one resource or on the whole cluster: it has all rules of that role there.
+/// A role held by a user or group on one resource or the whole cluster. Holding a role means having all its ACLs.
 /// </summary>
 public sealed record RoleBinding(Role Role, IReadOnlyList<AclRule> Rules)
 {
     public string Principal => Rules[0].Principal;
 
-    /// <summary>What the role is held on, in words.</summary>
+    /// <summary>A description of the resource to which the role applies.</summary>
     public string Resource => Role.IsForCluster ? "everything" : RuleText.ResourceOf(Rules[0]);
 
     /// <summary>
-    /// The roles that these rules make up, however they were added. A role is left out if wider ones explain all its
-    /// rules.
+    /// Infers role bindings from ACLs, regardless of how the ACLs were created. A role is omitted if broader roles
+    /// already account for all its ACLs.
     /// </summary>
     public static IReadOnlyList<RoleBinding> In(IEnumerable<AclRule> rules)
     {
@@ -44,11 +44,11 @@ public sealed record RoleBinding(Role Role, IReadOnlyList<AclRule> Rules)
     }
 
     /// <summary>
-    /// What it takes to revoke a role: its rules go, except those that another role of the principal needs too.
+    /// Determines which ACLs to delete to revoke a role. ACLs shared with another role of the principal are kept.
     /// </summary>
     /// <param name="revoked">The rules of the role.</param>
     /// <param name="held">All rules of the principal.</param>
-    /// <returns>The rules to delete, and the roles that keep the others.</returns>
+    /// <returns>The ACLs to delete, and the role bindings that still need the remaining ACLs.</returns>
     public static (IReadOnlyList<AclRule> Deleted, IReadOnlyList<RoleBinding> Keeping) Revoke(
         IReadOnlyList<AclRule> revoked, IReadOnlyList<AclRule> held)
     {
