@@ -5,7 +5,7 @@ using Milena.Security.Rules;
 
 namespace Milena.Operations.Access;
 
-/// <summary>Access rules in words, as commands, and the mistakes in them.</summary>
+/// <summary>Formats ACLs as text or shell commands, and detects likely mistakes in them.</summary>
 public static class RuleText
 {
     public static string WordOf(AclResourceType type) => type switch
@@ -17,7 +17,7 @@ public static class RuleText
 
     public static string WordOf(AclPermission permission) => permission == AclPermission.Deny ? "deny" : "allow";
 
-    /// <summary><c>the topic 'orders'</c>, <c>all topics</c>, <c>topics that begin with 'eu-'</c>.</summary>
+    /// <summary>Describes an ACL's resource, such as <c>the topic 'orders'</c> or <c>all topics</c>.</summary>
     public static string ResourceOf(AclRule rule) => rule switch
     {
         { ResourceType: AclResourceType.Cluster } => "the cluster",
@@ -26,7 +26,7 @@ public static class RuleText
         _ => $"the {WordOf(rule.ResourceType)} '{rule.ResourceName}'",
     };
 
-    /// <summary><c>allow User:alice read on the topic 'orders' from 10.0.0.7</c>.</summary>
+    /// <summary>Describes an ACL, such as <c>allow User:alice read on the topic 'orders' from 10.0.0.7</c>.</summary>
     public static string Of(AclRule rule) =>
         $"{WordOf(rule.Permission)} {rule.Principal} {AccessGrant.WordOf(rule.Operation)} on {ResourceOf(rule)}"
         + (rule.Host == "*" ? "" : $" from {rule.Host}");
@@ -42,12 +42,12 @@ public static class RuleText
         + $"--only {WordOf(rule.Permission)} --operation {AccessGrant.WordOf(rule.Operation)} --host {QuoteForShell(rule.Host)}";
 
     /// <summary>
-    /// A principal as users type it: without <c>User:</c>, where <see cref="AccessGrant.PrincipalOf"/> adds that again.
+    /// Removes the <c>User:</c> prefix from a principal. This is the inverse of <see cref="AccessGrant.PrincipalOf"/>.
     /// </summary>
     public static string UserOf(string principal) => principal.Split(':') is ["User", var name] ? name : principal;
 
     /// <summary>
-    /// Says where a valid rule most likely does not mean what its author meant. Brokers accept such a rule silently.
+    /// Returns warnings about likely mistakes in a valid ACL, which brokers would accept silently.
     /// </summary>
     /// <param name="prefixed">How the user asks for a prefix, such as <c>--prefixed</c>.</param>
     public static IEnumerable<string> WarningsFor(AclRule rule, string prefixed)
@@ -59,7 +59,7 @@ public static class RuleText
         }
         else if (rule is { ResourceType: AclResourceType.Topic, ResourceName: not "*" })
         {
-            // "." and ".." are no topic names, but they are valid prefixes.
+            // "." and ".." are valid prefixes but not valid topic names, so append a letter before validating.
             var sampleName = name.StartsWith('.') && rule.Pattern == AclPattern.Prefixed ? $"{name}a" : name;
             if (!TopicNames.TryValidate(sampleName, out var reason))
             {
@@ -82,7 +82,7 @@ public static class RuleText
         }
     }
 
-    /// <summary>Brokers compare hosts as text, so a short form of IPv4 such as <c>10.1</c> does not count.</summary>
+    /// <summary>Whether the host is an IP address. Rejects short forms like <c>10.1</c>: brokers compare text.</summary>
     internal static bool IsAddress(string host) =>
         IPAddress.TryParse(host, out var address) && (host.Contains(':') || address.ToString() == host);
 
@@ -126,7 +126,7 @@ public static class RuleText
         return $"--{WordOf(rule.ResourceType).Replace(' ', '-')} {QuoteForShell(rule.ResourceName)}{patternOption}";
     }
 
-    /// <summary>One word for a POSIX shell.</summary>
+    /// <summary>Quotes a value, if necessary, as a single POSIX shell argument.</summary>
     private static string QuoteForShell(string word)
     {
         if (word.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' or ':'))

@@ -4,10 +4,10 @@ using Milena.Platform;
 
 namespace Milena.Operations.Clusters;
 
-/// <summary>Surveys a cluster periodically, to compute rates and the throughput of the last hour.</summary>
+/// <summary>Takes periodic cluster snapshots (surveys) to compute rates and the last hour's throughput.</summary>
 /// <remarks>
 /// Memory is bounded: three surveys and a limited number of totals. The slower a survey is, the less often it runs:
-/// surveys take about 1/500 of the time, and 1/20 while pages request them.
+/// surveys take about 1/500 of the elapsed time when idle, and 1/20 while console pages request them.
 /// </remarks>
 public sealed class ClusterHistory : IAsyncDisposable
 {
@@ -18,7 +18,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     /// <summary>Rates over a shorter interval depend too much on the moment of the survey.</summary>
     private static readonly TimeSpan MinRateInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>The two clocks are not read at the same moment, so a smaller difference means nothing.</summary>
+    /// <summary>The smallest wall clock adjustment to act on. Smaller differences between the clocks are noise.</summary>
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan MinCost = TimeSpan.FromMilliseconds(50);
@@ -42,7 +42,7 @@ public sealed class ClusterHistory : IAsyncDisposable
             new ClusterScanner(admin, new HealthReader(admin), time ?? TimeProvider.System).TakeAsync,
             time ?? TimeProvider.System)
     {
-        // After a failure, the next page that asks runs its own survey, and so gets the error.
+        // After a failure, invalidate the cache, so that the next caller runs a new survey and sees the error.
         _surveyLoop = SupervisedLoop.Restarts((_, _) => _isChanged = true)
             .WithBackoff(Step, Step, _time)
             .RunAsync(SurveyPeriodicallyAsync, _stopping.Token);
@@ -82,10 +82,11 @@ public sealed class ClusterHistory : IAsyncDisposable
             _isChanged = false;
             var began = _time.GetTimestamp();
             var survey = await _takeSurvey(_latest, cancellation).ConfigureAwait(false);
-            // The wait for a failed broker costs the cluster nothing, and must not hide its recovery for a minute.
+            // Ignore time spent waiting for a failed broker. It puts no load on the cluster, and counting it would
+            // lengthen the caching and hide the broker's recovery for up to a minute.
             if (!survey.Health.Facts.Brokers.Any(broker => broker.IsSilent || broker.IsCutOff))
             {
-                // The cost at most doubles, so that one slow survey does not keep old states on the pages.
+                // Let the estimate at most double, so that one slow survey does not leave stale data on display.
                 _cost = Clamp(_time.GetElapsedTime(began), MinCost, _cost * 2);
             }
 
@@ -149,7 +150,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     }
 
     /// <summary>
-    /// Moves the history by as much as the wall clock was set, so that rates are over the time that has really passed.
+    /// Shifts all stored timestamps after a wall clock adjustment, so that rates use the real elapsed time.
     /// </summary>
     private void FollowWallClock()
     {

@@ -5,17 +5,17 @@ using Milena.Operations.Topics;
 
 namespace Milena.Operations.Clusters;
 
-/// <summary>Asks a cluster for everything that a <see cref="ClusterSnapshot"/> has.</summary>
+/// <summary>Queries a cluster to build a <see cref="ClusterSnapshot"/>.</summary>
 internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, TimeProvider time)
 {
-    /// <param name="before">The previous survey. It supplies the numbers that are not available now.</param>
+    /// <param name="before">The previous snapshot, which supplies offsets and sizes that cannot be read now.</param>
     public async Task<ClusterSnapshot> TakeAsync(ClusterSnapshot? before, CancellationToken cancellation)
     {
         var facts = await reader.ReadAsync(cancellation).ConfigureAwait(false);
         var health = new ClusterHealth(facts);
         var sizes = facts.PartitionSizes();
-        var numbers = await Numbers.RequestAsync(admin, facts, cancellation).ConfigureAwait(false);
-        var hasNumbers = numbers is { First: not null, End: not null }
+        var offsets = await Numbers.RequestAsync(admin, facts, cancellation).ConfigureAwait(false);
+        var hasNumbers = offsets is { First: not null, End: not null }
             && !facts.Brokers.Any(broker => broker.IsSilent || broker.IsCutOff);
         var fallbackTopics = hasNumbers
             ? []
@@ -23,7 +23,7 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         var topics = facts.Topics.Select(topic => topic.Topic)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)
             .Select(
-                topic => CreateTopicState(topic, numbers, sizes, fallbackTopics.GetValueOrDefault(topic.Id)) with
+                topic => CreateTopicState(topic, offsets, sizes, fallbackTopics.GetValueOrDefault(topic.Id)) with
                 {
                     Health = health.OfTopic(topic.Name),
                 });
@@ -38,7 +38,7 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
     }
 
     private static TopicState CreateTopicState(
-        TopicDescription topic, Numbers numbers, Dictionary<TopicPartition, long?> sizes, TopicState? before)
+        TopicDescription topic, Numbers offsets, Dictionary<TopicPartition, long?> sizes, TopicState? before)
     {
         var partitionNumbers = new PartitionNumbers[topic.Partitions.Count];
         foreach (var (index, partition) in topic.Partitions.Index())
@@ -49,8 +49,8 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
                 : PartitionNumbers.Unknown;
             partitionNumbers[index] = new PartitionNumbers(
                 partition.Leader ?? -1,
-                numbers.First?.GetValueOrDefault(id)?.Offset ?? previous.First,
-                numbers.End?.GetValueOrDefault(id)?.Offset ?? previous.End,
+                offsets.First?.GetValueOrDefault(id)?.Offset ?? previous.First,
+                offsets.End?.GetValueOrDefault(id)?.Offset ?? previous.End,
                 sizes.GetValueOrDefault(id) ?? previous.Bytes);
         }
 
@@ -69,14 +69,14 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
 
     private static List<BrokerState> CreateBrokerStates(ClusterHealth health)
     {
-        var leads = new Dictionary<int, int>();
+        var leaderCounts = new Dictionary<int, int>();
         var replicas = new Dictionary<int, int>();
         var inSync = new Dictionary<int, int>();
         foreach (var partition in health.Facts.Topics.SelectMany(topic => topic.Topic.Partitions))
         {
             if (partition.Leader is { } leader)
             {
-                IncrementCounts(leads, [leader]);
+                IncrementCounts(leaderCounts, [leader]);
             }
 
             IncrementCounts(replicas, partition.Replicas);
@@ -98,7 +98,7 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
                 broker.Host,
                 broker.Port,
                 broker.Rack,
-                leads.GetValueOrDefault(broker.Id),
+                leaderCounts.GetValueOrDefault(broker.Id),
                 replicas.GetValueOrDefault(broker.Id),
                 inSync.GetValueOrDefault(broker.Id),
                 bytes,

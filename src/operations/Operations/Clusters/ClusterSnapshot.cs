@@ -4,7 +4,7 @@ using Milena.Operations.Diagnostics;
 namespace Milena.Operations.Clusters;
 
 /// <summary>What all brokers and topics of a cluster looked like at one moment.</summary>
-/// <param name="Topics">In the order of their names.</param>
+/// <param name="Topics">The topics, sorted by name.</param>
 /// <param name="HasNumbers">
 /// Whether all brokers reported offsets and sizes in time. If not, those of the previous survey are used.
 /// </param>
@@ -50,13 +50,12 @@ public sealed record ClusterSnapshot(
     public double? BytesPerSecond => IsMeasured ? Topics.Sum(topic => topic.BytesPerSecond) : null;
 
     /// <summary>
-    /// Whether the rates of the topics add up to that of the cluster. They do not if more records lie in partitions
-    /// that the earlier survey did not know than were counted in the others, as after the survey of a node that has
-    /// just started.
+    /// Whether the sum of the topics' rates represents the cluster's rate. False if partitions missing from the earlier
+    /// snapshot hold more records than were counted in all other partitions, as happens just after a node starts.
     /// </summary>
     internal bool IsMeasured { get; private init; }
 
-    /// <summary>With the rates since an earlier survey.</summary>
+    /// <summary>Returns a copy with rates computed relative to an earlier snapshot.</summary>
     internal ClusterSnapshot Since(ClusterSnapshot before)
     {
         var previousTopics = before.Topics.ToDictionary(topic => topic.Name);
@@ -69,15 +68,15 @@ public sealed record ClusterSnapshot(
     }
 }
 
-/// <param name="Leads">How many partitions it leads.</param>
-/// <param name="Replicas">How many partitions it has a copy of.</param>
+/// <param name="Leads">The number of partitions that the broker leads.</param>
+/// <param name="Replicas">The number of replicas on the broker.</param>
 /// <param name="InSync">How many of these replicas are in sync.</param>
 /// <param name="Bytes">The size of its logs; null if the broker did not report it.</param>
 public sealed record BrokerState(
     int Id, string Host, int Port, string? Rack, int Leads, int Replicas, int InSync, long? Bytes, HealthState Health);
 
 /// <param name="IsInternal">
-/// Whether programs keep their own state in it: brokers, the schema registry, connectors.
+/// Whether the topic holds internal state of brokers, the schema registry or connectors.
 /// </param>
 /// <param name="Replicas">The replication factor.</param>
 public sealed record TopicState(
@@ -100,14 +99,14 @@ public sealed record TopicState(
     /// <summary>The size of one copy of each partition.</summary>
     public long Bytes => Numbers.Sum(number => Math.Max(0, number.Bytes));
 
-    /// <summary>Records that were written; null until the topic was seen twice.</summary>
+    /// <summary>The write rate; null until the topic has appeared in two snapshots.</summary>
     public double? RecordsPerSecond { get; private init; }
 
-    /// <summary>How much the partitions grew; what was deleted meanwhile counts as nothing written.</summary>
+    /// <summary>The growth rate of the partitions. A partition that shrank counts as zero.</summary>
     public double? BytesPerSecond { get; private init; }
 
     /// <summary>
-    /// The records in the partitions whose ends an earlier survey lacks: they were new, or had no leader.
+    /// Counts the records in partitions that had no end offset in an earlier snapshot, being new or leaderless.
     /// </summary>
     internal long RecordsUnknownTo(TopicState? before)
     {
@@ -117,7 +116,7 @@ public sealed record TopicState(
             .Sum(numbers => Math.Max(0, numbers.End - Math.Max(0, numbers.First)));
     }
 
-    /// <summary>With the rates since an earlier survey.</summary>
+    /// <summary>Returns a copy with rates computed relative to an earlier state.</summary>
     internal TopicState Since(TopicState? before, TimeSpan passed)
     {
         if (before is null || before.Id != Id)

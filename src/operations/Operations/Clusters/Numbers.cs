@@ -8,10 +8,10 @@ namespace Milena.Operations.Clusters;
 internal sealed record Numbers(
     IReadOnlyDictionary<TopicPartition, FoundOffset>? First, IReadOnlyDictionary<TopicPartition, FoundOffset>? End)
 {
-    /// <summary>Limits the wait for a broker that has just died. No state depends on offsets.</summary>
+    /// <summary>Limits the wait for a broker that has just failed. Health states do not depend on offsets.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(5);
 
-    /// <summary>Asks the leaders that have responded.</summary>
+    /// <summary>Reads the start and end offsets of all partitions whose leaders are reachable.</summary>
     public static async Task<Numbers> RequestAsync(AdminClient admin, Facts facts, CancellationToken cancellation)
     {
         var partitions = facts.ReachablePartitions();

@@ -1,6 +1,6 @@
 namespace Milena.Operations.Clusters;
 
-/// <summary>What was written to all topics together, on average over a step of time.</summary>
+/// <summary>The average write rate of all topics during one time interval.</summary>
 public readonly record struct Throughput(DateTimeOffset From, double RecordsPerSecond, double BytesPerSecond)
 {
     /// <summary>The average of the rates that overlap a step, weighted by the length of the overlap.</summary>

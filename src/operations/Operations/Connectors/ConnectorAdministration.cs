@@ -67,14 +67,14 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "config"), ToJson(settings), cancellation);
 
     public Task PauseAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "pause"), null, cancellation);
+        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "pause"), body: null, cancellation);
 
     /// <summary>Ends the tasks of a connector, so that its offsets can be moved.</summary>
     public Task StopAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "stop"), null, cancellation);
+        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "stop"), body: null, cancellation);
 
     public Task ResumeAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "resume"), null, cancellation);
+        _service.SendAsync(HttpMethod.Put, GetConnectorPath(name, "resume"), body: null, cancellation);
 
     /// <summary>Restarts a connector with all its tasks, or a single task.</summary>
     public Task RestartAsync(string name, int? task = null, CancellationToken cancellation = default)
@@ -87,7 +87,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     /// Deletes a connector. Its offsets are kept: a new connector of the same name continues from them.
     /// </summary>
     public Task DeleteAsync(string name, CancellationToken cancellation = default) =>
-        _service.SendAsync(HttpMethod.Delete, GetConnectorPath(name, null), null, cancellation);
+        _service.SendAsync(HttpMethod.Delete, GetConnectorPath(name, subpath: null), body: null, cancellation);
 
     /// <summary>The topics that a connector has read or written, by name.</summary>
     public async Task<IReadOnlyList<string>> ListTopicsAsync(string name, CancellationToken cancellation = default)
@@ -113,7 +113,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     }
 
     /// <summary>Sets offsets of a stopped connector. Its other offsets stay.</summary>
-    /// <exception cref="FormatException">An offset is no JSON object, or an empty one.</exception>
+    /// <exception cref="FormatException">An offset is not a JSON object, or is empty.</exception>
     public Task MoveOffsetsAsync(
         string name, IEnumerable<ConnectorOffset> offsets, CancellationToken cancellation = default)
     {
@@ -131,7 +131,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
             cancellation);
     }
 
-    /// <summary>Deletes all offsets of a stopped connector, which then begins as a new one does.</summary>
+    /// <summary>Deletes all offsets of a stopped connector, so that it restarts like a new connector.</summary>
     public Task DeleteOffsetsAsync(string name, CancellationToken cancellation = default) =>
         _service.SendAsync(HttpMethod.Delete, GetConnectorPath(name, "offsets"), null, cancellation);
 
@@ -177,7 +177,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     }
 
     /// <summary>
-    /// Runs a source until it has given some records. Nothing is stored. Kafka's own workers cannot do this.
+    /// Runs a source connector to get sample records, without storing anything. Apache Kafka workers do not support this.
     /// </summary>
     public async Task<SourcePreview> PreviewAsync(
         string plugin,
@@ -220,7 +220,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     public Task RemovePackageAsync(string id, string version, CancellationToken cancellation = default) =>
         _service.SendAsync(HttpMethod.Delete, PluginPackages.PathOf(id, version), null, cancellation);
 
-    /// <summary>Refuses null, with which the worker would delete the offset.</summary>
+    /// <summary>Parses an offset. Rejects JSON null, which the worker would treat as a request to delete it.</summary>
     private static JsonObject ParseOffset(string text)
     {
         const string expectation = "An offset is a JSON object with at least one field.";
@@ -276,10 +276,10 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     private static IEnumerable<string> ReadStrings(JsonNode? array) =>
         (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 
-    private static string GetConnectorPath(string name, string? rest)
+    private static string GetConnectorPath(string name, string? subpath)
     {
         var path = $"connectors/{Encode(name)}";
-        return rest is null ? path : $"{path}/{rest}";
+        return subpath is null ? path : $"{path}/{subpath}";
     }
 
     private static string Encode(string text) => Uri.EscapeDataString(text);

@@ -7,13 +7,13 @@ public sealed record ConnectorPlugin(string Class, string Kind, string Version)
     /// <summary>The class without its package.</summary>
     public string ShortName => Class[(Class.LastIndexOf('.') + 1)..];
 
-    /// <summary>What the plug-in calls itself; null if it does not say, and from Kafka's workers.</summary>
+    /// <summary>Display text from the plug-in; null if it has none. Apache Kafka workers never report it.</summary>
     public string? Title { get; init; }
 
     /// <inheritdoc cref="Title"/>
     public string? Description { get; init; }
 
-    /// <summary>Whether the worker says that the plug-in does not come with the program.</summary>
+    /// <summary>Whether the worker reports the plug-in as separately installed, as opposed to built in.</summary>
     public bool IsInstalled { get; init; }
 }
 
@@ -39,14 +39,14 @@ public sealed record FormField(
 /// <summary>All settings of a connector in the order of their definition, validated against the given values.</summary>
 public sealed record ConnectorForm(IReadOnlyList<FormField> Fields)
 {
-    /// <summary>A sentence for each key that has no effect. Kafka's own workers send none.</summary>
+    /// <summary>A warning for each setting that has no effect. Apache Kafka workers report none.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
     public bool IsValid => Fields.All(formField => formField.Errors.Count == 0);
 }
 
 /// <summary>Records of a source as they would be written to their topics.</summary>
-/// <param name="Notes">What the source says about its work.</param>
+/// <param name="Notes">Status messages from the source connector.</param>
 public sealed record SourcePreview(IReadOnlyList<SourcePreviewRecord> Records, IReadOnlyList<string> Notes);
 
 /// <param name="Key">JSON, or a plain string.</param>

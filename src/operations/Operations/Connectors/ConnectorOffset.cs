@@ -4,10 +4,10 @@ using Milena.Model;
 namespace Milena.Operations.Connectors;
 
 /// <summary>
-/// How far a connector has come in one partition: of a topic for a sink, and a file, table or the like for a source.
+/// A connector's position in one partition: a topic partition for a sink, or a file, table or similar for a source.
 /// </summary>
-/// <param name="Partition">A JSON object, as the worker gives it.</param>
-/// <param name="Offset">As <paramref name="Partition"/>.</param>
+/// <param name="Partition">The partition, as the worker's JSON object.</param>
+/// <param name="Offset">The offset, as the worker's JSON object.</param>
 public sealed record ConnectorOffset(string Partition, string Offset)
 {
     /// <summary>A partition or offset without braces and quotes: <c>position: 10</c>.</summary>

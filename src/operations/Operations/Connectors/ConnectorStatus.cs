@@ -5,15 +5,15 @@ using Milena.Platform;
 
 namespace Milena.Operations.Connectors;
 
-/// <summary>What a connector or task is doing. The worst comes first.</summary>
+/// <summary>The condition of a connector or task, ordered from worst to best.</summary>
 public enum Condition
 {
     Failed,
 
-    /// <summary>It runs, and moves no records because something that it needs does not work.</summary>
+    /// <summary>Running, but not processing records because a dependency is failing.</summary>
     Retrying,
 
-    /// <summary>It was running, and the cluster cannot confirm that it still is.</summary>
+    /// <summary>Last seen running, but the cluster cannot confirm the current state.</summary>
     Unknown,
 
     /// <summary>No worker runs it, or the connector has no task.</summary>
@@ -24,9 +24,9 @@ public enum Condition
     Running,
 }
 
-/// <summary>What holds up a connector or task that runs. Kafka's workers do not report it.</summary>
+/// <summary>Why a running connector or task makes no progress. Apache Kafka workers do not report this.</summary>
 /// <param name="HasFailed">
-/// Whether it has just restarted after a failure, and may fail again. The reason is that failure's trace.
+/// Whether the connector or task has just restarted after a failure. If so, the reason is that failure's stack trace.
 /// </param>
 public sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFailed = false);
 
@@ -34,21 +34,21 @@ public sealed record Retrying(DateTimeOffset Since, string Reason, bool HasFaile
 /// <param name="Name">RUNNING, PAUSED, STOPPED, FAILED, RESTARTING or UNASSIGNED.</param>
 /// <param name="Worker">The worker that runs it; empty if there is none.</param>
 /// <param name="Trace">The failure as the worker logged it; null if it has not failed.</param>
-/// <param name="Notes">What the plug-in says about its work.</param>
+/// <param name="Notes">Status details reported by the plug-in.</param>
 public sealed record JobState(
     string Name, string Worker, string? Trace, IReadOnlyDictionary<string, string> Notes, Retrying? Retrying = null)
 {
     public const string Failed = "FAILED";
 
-    /// <summary>The records that it has dropped; null for none, and from Kafka's workers.</summary>
+    /// <summary>The dropped records, if any. Always null for Apache Kafka workers.</summary>
     public DropReport? Dropped { get; init; }
 
     /// <summary>
-    /// What a task has read within the last minute; null until it is measured, and from Kafka's workers.
+    /// A task's read rate over the last minute; null until measured. Always null for Apache Kafka workers.
     /// </summary>
     public double? RecordsPerSecond { get; init; }
 
-    /// <summary>Why the worker cannot confirm the state; null if it can, and from Kafka's workers.</summary>
+    /// <summary>Why the worker cannot confirm the state; null if it can. Always null for Apache Kafka workers.</summary>
     public string? Unconfirmed { get; init; }
 
     public bool IsFailed => Name == Failed;
@@ -66,7 +66,7 @@ public sealed record JobState(
         _ => Condition.Unassigned,
     };
 
-    /// <summary>Why it has failed or retries, in a sentence; null where it does neither.</summary>
+    /// <summary>A one-sentence reason for the failure or the retries; otherwise null.</summary>
     public string? Reason { get; } = SummarizeReason(Trace, Retrying);
 
     internal static JobState Of(JsonNode job) => new(
@@ -109,9 +109,9 @@ public sealed record JobState(
 }
 
 /// <summary>A connector with its tasks.</summary>
-/// <param name="Kind">source or sink; unknown where the worker lacks its class.</param>
-/// <param name="Class">As the settings name it.</param>
-/// <param name="Tasks">By their numbers, from 0 on.</param>
+/// <param name="Kind">"source" or "sink"; "unknown" if the worker does not have the connector's class.</param>
+/// <param name="Class">The value of <c>connector.class</c>.</param>
+/// <param name="Tasks">The task states, ordered by task id.</param>
 public sealed record ConnectorStatus(
     string Name, string Kind, string Class, JobState State, IReadOnlyList<JobState> Tasks)
 {
@@ -122,8 +122,7 @@ public sealed record ConnectorStatus(
     public bool IsFailed => Condition == Condition.Failed;
 
     /// <summary>
-    /// The worst condition of the connector and its tasks. A connector that a user has paused or stopped needs no tasks
-    /// that run.
+    /// The worst condition of the connector and its tasks. For a paused or stopped connector, only failed tasks count.
     /// </summary>
     public Condition Condition => (State.Condition, Worst.Condition) switch
     {
@@ -136,7 +135,7 @@ public sealed record ConnectorStatus(
     /// <summary>Why the connector or a task has failed, retries or is unknown; otherwise null.</summary>
     public string? Reason => Condition is Condition.Failed or Condition.Retrying ? Worst.Reason : Worst.Unconfirmed;
 
-    /// <summary>Since when it retries; null if it does not.</summary>
+    /// <summary>When the retries began; null if the connector is not retrying.</summary>
     public DateTimeOffset? RetryingSince => Condition == Condition.Retrying ? Worst.Retrying!.Since : null;
 
     /// <summary>How many records the connector and its tasks have dropped.</summary>
@@ -151,7 +150,7 @@ public sealed record ConnectorStatus(
     private JobState Worst => Tasks.Prepend(State).MinBy(job => (job.Condition, job.Retrying?.Since))!;
 
     /// <param name="status">A worker's response to <c>GET /connectors/{name}/status</c>.</param>
-    /// <param name="settings">Null leaves the class unknown, and assumes the usual group.</param>
+    /// <param name="settings">The connector's settings. If null, the class is empty and the default group is assumed.</param>
     public static ConnectorStatus Of(JsonNode status, IReadOnlyDictionary<string, string?>? settings = null)
     {
         var name = (string)status["name"]!;
@@ -174,7 +173,7 @@ public sealed record ConnectorStatus(
     }
 }
 
-/// <param name="Settings">As its user gave them.</param>
+/// <param name="Settings">The settings as the user supplied them.</param>
 /// <param name="Topics">The topics that the connector has read or written.</param>
 public sealed record ConnectorDetails(
     ConnectorStatus Status, IReadOnlyDictionary<string, string?> Settings, IReadOnlyList<string> Topics);

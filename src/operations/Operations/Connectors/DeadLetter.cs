@@ -2,8 +2,8 @@ using Milena.Operations.Records;
 
 namespace Milena.Operations.Connectors;
 
-/// <summary>A record that a sink has rejected. What its context headers do not say is null.</summary>
-/// <param name="Record">As it is in the dead letter queue, without the context headers.</param>
+/// <summary>A record that a sink has rejected. Properties are null if their error context header is missing.</summary>
+/// <param name="Record">The record from the dead letter queue, without the error context headers.</param>
 /// <param name="Target">The topic to which it can be sent again; null if there is none.</param>
 public sealed record DeadLetter(ShownRecord Record, string? Target)
 {
@@ -18,8 +18,8 @@ public sealed record DeadLetter(ShownRecord Record, string? Target)
     public (string Topic, string? Partition, string? Offset)? Origin { get; init; }
 }
 
-/// <param name="Letters">The newest first.</param>
-/// <param name="Next">Where older letters begin; null if there are none.</param>
+/// <param name="Letters">The dead letters, newest first.</param>
+/// <param name="Next">The offsets from which to read the next, older page; null on the last page.</param>
 /// <param name="Unavailable">Partitions that do not respond.</param>
 public sealed record DeadLetterPage(
     IReadOnlyList<DeadLetter> Letters, IReadOnlyDictionary<int, long>? Next, IReadOnlyList<int> Unavailable);

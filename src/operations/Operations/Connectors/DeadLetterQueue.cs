@@ -14,7 +14,8 @@ namespace Milena.Operations.Connectors;
 /// Lists the records that a sink has rejected, and sends them again, both with the rights of the given client.
 /// </summary>
 /// <remarks>
-/// Any producer can write headers. So a header only chooses among the topics that the connector's settings let it read.
+/// Headers are untrusted, because any producer can write them. A record is therefore resent only to a topic that the
+/// connector is configured to read.
 /// </remarks>
 public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connector, MaskRules? masks = null)
 {
@@ -32,8 +33,8 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         ?? throw new ArgumentException($"{connector.Status.Name} has no dead letter queue.");
 
     /// <summary>
-    /// Whether masks may concern the queue or the sink's topics. Then no content is shown or sent: a cause may quote a
-    /// field, and a copy in another topic escapes its mask.
+    /// Whether masking rules may apply to the queue or the sink's topics. If so, records are neither shown nor resent:
+    /// an error message may quote a masked field, and a copy in another topic would not be masked.
     /// </summary>
     public bool IsMasked =>
         masks is not null && _configuredTopics.Concat(connector.Topics).Append(Topic).Any(masks.MayConcern);
@@ -51,7 +52,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
     }
 
     /// <param name="secrets">
-    /// The names of the connector's secret settings. Kafka's workers leave their values in causes.
+    /// The names of the secret settings to redact. Apache Kafka workers leave their values in error messages.
     /// </param>
     /// <param name="from"><see cref="DeadLetterPage.Next"/>; null for the newest letters.</param>
     /// <exception cref="ClientException">The user may not read the queue, or the cluster does not respond.</exception>
@@ -79,14 +80,14 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
-            // The worker creates the topic for the first letter.
-            return new DeadLetterPage([], null, []);
+            // The topic does not exist until the worker writes the first dead letter.
+            return new DeadLetterPage(Letters: [], Next: null, Unavailable: []);
         }
     }
 
     /// <summary>
     /// Writes the rejected record to its topic and partition again, with its key, value, headers and timestamp. The
-    /// letter stays.
+    /// dead letter remains in the queue.
     /// </summary>
     /// <exception cref="InvalidOperationException">
     /// The letter is gone or masked, or its target is not a topic of the connector.
@@ -113,7 +114,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
                 $"The record is not known to come from a topic that {connector.Status.Name} reads.");
         }
 
-        // This also fails for a deleted topic, which the producer would create again.
+        // Describing the topic also fails if it was deleted, which keeps the producer from auto-creating it.
         var partitions = (await client.Admin.DescribeTopicAsync(target, cancellation: cancellation)
             .ConfigureAwait(false)).Partitions.Count;
         var hasPartition = int.TryParse(
@@ -124,7 +125,10 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
             record.Timestamp, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>A worker appends its context, the topic first. Any earlier context belongs to the record.</summary>
+    /// <summary>
+    /// Separates the record's headers from the error context that the worker appended. The context starts at the last
+    /// topic header; any earlier context headers were already part of the record.
+    /// </summary>
     /// <returns>The number of the record's own headers, and the context by names without their prefix.</returns>
     private static (int Own, Dictionary<string, string?> Context) SplitHeaders(List<ShownHeader> headers)
     {

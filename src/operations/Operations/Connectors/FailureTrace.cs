@@ -7,7 +7,7 @@ internal static partial class FailureTrace
 {
     private const int MaxMessages = 50;
 
-    /// <returns>The message of the failure, and of its deepest cause where that says something else.</returns>
+    /// <returns>The top-level message, followed by the root cause's message if that adds information.</returns>
     public static string Summarize(string trace)
     {
         var messages = new List<string>();

@@ -55,7 +55,8 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
 
     private static JsonElement ReadObject(string text)
     {
-        // Word processors and web pages replace quotes and indentation. Each replacement here keeps the columns.
+        // Undo the typographic quotes and spaces of word processors and web pages. Replacing them one for one keeps
+        // the column numbers in errors correct.
         if (!text.Contains('"'))
         {
             text = text.Replace('“', '"').Replace('”', '"');
@@ -107,7 +108,7 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
 
     private static string DescribeJsonError(JsonException error, bool isAtEnd)
     {
-        // For a literal, the parser quotes the rest of the text, with its secrets.
+        // Replace this parser message, because it quotes the rest of the input, which may contain secrets.
         if (error.Message.Contains("invalid JSON literal", StringComparison.Ordinal))
         {
             return "Text needs double quotes.";
@@ -127,7 +128,7 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
     }
 
     /// <summary>
-    /// Every setting is text. A list has commas between its items, and an object, such as a schema, stays JSON.
+    /// Converts a JSON value to a setting string. Lists become comma-separated; objects, such as schemas, stay JSON.
     /// </summary>
     private static string? ToSettingValue(JsonElement value) => value.ValueKind switch
     {
@@ -139,10 +140,11 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
         _ => value.GetRawText(),
     };
 
-    /// <summary>A brace that begins no variable of a shell and no placeholder in a URL.</summary>
+    /// <summary>Matches an opening brace that is not part of a shell variable or a URL placeholder.</summary>
     [GeneratedRegex(@"(?<![$/{])\{(?!\{)")]
     private static partial Regex ObjectStart();
 
+    /// <summary>Matches a JSON string (to keep it), or a non-breaking space, zero-width space or byte order mark.</summary>
     [GeneratedRegex("""("([^"\\\n]|\\.)*")|[\u00a0\u200b\ufeff]""", RegexOptions.NonBacktracking)]
     private static partial Regex StringOrOddSpace();
 

@@ -15,21 +15,21 @@ public sealed record PluginPackageInfo(
 
     public string? License { get; init; }
 
-    /// <summary>The page that the package names; null unless it is one of the web.</summary>
+    /// <summary>The package's project page; null unless it is an HTTP or HTTPS URL.</summary>
     public Uri? Project { get; init; }
 
-    /// <summary>Its plug-ins, where the worker has loaded them.</summary>
+    /// <summary>The package's plug-ins, if the worker has loaded them.</summary>
     public IReadOnlyList<ConnectorPlugin> Classes { get; init; } = [];
 
-    /// <summary>Whether it is available, and the worker has only older versions of it.</summary>
+    /// <summary>Whether this is an available update: the worker has only older versions of the package.</summary>
     public bool IsNewer { get; init; }
 
-    /// <summary>The user that has installed it for the cluster; null for all other packages.</summary>
+    /// <summary>The user who installed the package cluster-wide; null if it was not installed that way.</summary>
     public string? InstalledBy { get; init; }
 
     public DateTimeOffset? InstalledAt { get; init; }
 
-    /// <summary>The nodes that have tried to load it, with the cause where that failed.</summary>
+    /// <summary>The nodes that tried to load the package, each with its error, if any.</summary>
     public IReadOnlyList<(int Id, string? Problem)> Nodes { get; init; } = [];
 
     /// <summary>Reads a package in a worker's response.</summary>
@@ -64,8 +64,8 @@ public sealed record PluginPackageInfo(
     }
 
     /// <summary>
-    /// Whether it has the kind and the support, and all words in its name, description, kinds or classes. Null stands
-    /// for any.
+    /// Whether the package matches a search. Every word must occur in its name, description, kinds or classes. A null
+    /// kind or support level matches any.
     /// </summary>
     public bool Fits(string? kind, string? support, IEnumerable<string> words)
     {
@@ -107,7 +107,7 @@ public sealed record PluginPackages(IReadOnlyList<PluginPackageInfo> Packages, I
     };
 
     /// <summary>The path at which a worker installs and removes a package.</summary>
-    /// <param name="version">Null installs the newest, and removes all.</param>
+    /// <param name="version">If null, an install picks the newest version and a removal removes all versions.</param>
     public static string PathOf(string id, string? version)
     {
         var path = $"connector-packages/{Uri.EscapeDataString(id)}";
