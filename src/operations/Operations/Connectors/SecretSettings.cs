@@ -5,9 +5,9 @@ using Milena.Settings;
 namespace Milena.Operations.Connectors;
 
 /// <summary>
-/// Finds the secrets among the settings that a worker has returned. It asks once for each plug-in. Not thread-safe.
+/// Finds which connector settings are secrets. Queries the worker once per plug-in. Not thread-safe.
 /// </summary>
-/// <param name="find">Gets a path of the worker; null if the worker refuses.</param>
+/// <param name="find">Sends a GET request for a path to the worker; returns null if the worker rejects it.</param>
 public sealed class SecretSettings(Func<string, CancellationToken, Task<JsonNode?>> find)
 {
     private static readonly string[] NeverSecret =
@@ -30,7 +30,7 @@ public sealed class SecretSettings(Func<string, CancellationToken, Task<JsonNode
     /// <summary>
     /// The settings that the connector, its converters, transforms and predicates define as passwords.
     /// </summary>
-    /// <returns>Null if the worker does not describe the connector, so that any setting may be one.</returns>
+    /// <returns>Null if the worker cannot describe the connector, in which case any setting may be a password.</returns>
     public async Task<HashSet<string>?> FindDeclaredAsync(
         IReadOnlyDictionary<string, string?> settings, CancellationToken cancellation)
     {

@@ -2,10 +2,10 @@ using Milena.Platform;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Something that is wrong with a cluster.</summary>
-/// <param name="Id">Stays the same while the problem lasts, and when it returns.</param>
-/// <param name="Since">When it was first seen.</param>
-/// <param name="Until">When it was first seen to be resolved; null while it lasts.</param>
+/// <summary>A cluster problem that is tracked over time.</summary>
+/// <param name="Id">Stays the same while the problem lasts, and if it recurs.</param>
+/// <param name="Since">When the problem was first seen.</param>
+/// <param name="Until">When the problem was first seen to be resolved; null while it is active.</param>
 public sealed record Alert(string Id, Finding Finding, DateTimeOffset Since, DateTimeOffset? Until = null)
 {
     /// <summary><see cref="Since"/> by the tracker's monotonic clock.</summary>
@@ -29,7 +29,7 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
     private readonly Dictionary<string, Danger> _reported = [];
     private volatile IReadOnlyList<Alert> _present = [];
 
-    /// <summary>What is wrong now, the greatest danger first.</summary>
+    /// <summary>The active alerts, most severe first.</summary>
     public IReadOnlyList<Alert> Present => _present;
 
     /// <summary>Updates the alerts from the current facts.</summary>
@@ -94,7 +94,7 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
     /// <param name="alert">One of <see cref="Unreported"/>.</param>
     public void MarkReported(Alert alert)
     {
-        // A check may have run while the alert was sent, and have ended or renewed it.
+        // A check may have resolved or reopened the alert while it was being sent.
         using var lockScope = _lock.EnterScope();
         if (alert.Until is null)
         {

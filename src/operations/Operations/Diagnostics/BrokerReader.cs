@@ -10,7 +10,7 @@ namespace Milena.Operations.Diagnostics;
 internal sealed class BrokerReader(AdminClient admin)
 {
     /// <summary>
-    /// A broker that hears no quorum leader is asked again, so that an election does not count as a lost quorum.
+    /// How often to query again a broker that reports no quorum leader, so that an election is not seen as an outage.
     /// </summary>
     private const int ElectionRetries = 8;
 
@@ -18,15 +18,18 @@ internal sealed class BrokerReader(AdminClient admin)
 
     private static readonly string[] OwnSettings = [DiskReserve.Setting, LeftTierStore.Setting, NodeReports.Node];
 
-    /// <summary>Differs from the empty response of Kafka's brokers, which have none of these settings.</summary>
+    /// <summary>
+    /// The sentinel for a denied request. It is compared by reference, to distinguish it from the empty response of an
+    /// Apache Kafka broker, which has none of these settings.
+    /// </summary>
     private static readonly Dictionary<string, ConfigEntry> RefusedSettings = [];
 
-    /// <summary>False for a client that is known to lack the right.</summary>
+    /// <summary>Whether to read broker settings. False if the client is known to lack the permission.</summary>
     public bool ReadsSettings { get; init; } = true;
 
-    /// <param name="sized">The partitions whose replicas are wanted; null for all.</param>
+    /// <param name="sized">The partitions whose replica sizes to read; null for all.</param>
     /// <param name="deadline">
-    /// The broker is silent if this is cancelled first. A broker that refuses a request has responded.
+    /// If this is cancelled before a response arrives, the broker is reported as silent. An error counts as a response.
     /// </param>
     public async Task<BrokerFacts> ReadAsync(
         int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken deadline)
@@ -51,7 +54,7 @@ internal sealed class BrokerReader(AdminClient admin)
 
     /// <summary>Finds out whether a leader responds, by a request that needs no rights on the cluster.</summary>
     /// <param name="ledPartitions">
-    /// Partitions that the broker leads. Without any, it cannot be asked, and the metadata counts.
+    /// The partitions that the broker leads. If there are none, no probe is possible and the broker counts as alive.
     /// </param>
     public async Task<BrokerFacts> ProbeAsync(
         int id, IEnumerable<TopicPartition> ledPartitions, CancellationToken deadline)
@@ -79,12 +82,12 @@ internal sealed class BrokerReader(AdminClient admin)
     public async Task<Listing<T>?> ListAsync<T>(
         IEnumerable<BrokerFacts> brokers, string name, TimeSpan timeout, CancellationToken cancellation)
     {
-        // Two at most, so that a service that fails everywhere does not use up the time of a health check.
+        // Try at most two brokers, so that a service that fails everywhere does not exhaust the health check's time.
         Listing<T>? listing = null;
         foreach (var broker in brokers.Take(2))
         {
             var settings = await ResponseTimeout.OrNullAsync(
-                within => ReadSettingsAsync(broker.Id, [name], within), timeout, cancellation)
+                deadline => ReadSettingsAsync(broker.Id, [name], deadline), timeout, cancellation)
                 .ConfigureAwait(false);
             listing = settings is null ? null : NodeReport.Read<Listing<T>>(settings, name);
             listing ??= new([], $"broker {broker.Id} does not respond.");
@@ -115,7 +118,7 @@ internal sealed class BrokerReader(AdminClient admin)
 
     /// <returns>Null if the broker has not responded.</returns>
     private async Task<BrokerFacts?> ReadOnceAsync(
-        int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken cancellation)
+        int id, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellation)
     {
         var settings = ReadsSettings
             ? await ReadSettingsAsync(id, OwnSettings, cancellation).ConfigureAwait(false)
@@ -125,7 +128,7 @@ internal sealed class BrokerReader(AdminClient admin)
             return null;
         }
 
-        var directories = await admin.DescribeLogDirectoriesAsync([id], sized, cancellation).ConfigureAwait(false);
+        var directories = await admin.DescribeLogDirectoriesAsync([id], partitions, cancellation).ConfigureAwait(false);
         var error = directories.Errors.GetValueOrDefault(id);
         var reserve = settings.GetValueOrDefault(DiskReserve.Setting)?.Value;
         if (IsUnreachable(error))

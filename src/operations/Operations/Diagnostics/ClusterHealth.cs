@@ -3,8 +3,8 @@ using Milena.Model;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>
-/// The states that commands and pages show. They follow from the findings that also raise alerts, so the two cannot
-/// disagree.
+/// The health states shown by the command line and the console. They are derived from the same findings as alerts, so
+/// states and alerts always agree.
 /// </summary>
 public sealed class ClusterHealth
 {
@@ -29,7 +29,7 @@ public sealed class ClusterHealth
     /// <summary>
     /// Whether the quorum, and all brokers, log directories and partitions that were read, are confirmed to work.
     /// </summary>
-    /// <remarks>Disks that the client may not see do not count: its rights are no fault of the cluster.</remarks>
+    /// <remarks>Disks that the client is not authorized to see are ignored, not treated as unhealthy.</remarks>
     public bool IsHealthy { get; }
 
     public IEnumerable<Symptom> SymptomsOf(SymptomKind kind) => _symptoms.Where(symptom => symptom.Kind == kind);
@@ -37,7 +37,7 @@ public sealed class ClusterHealth
     public HealthState OfBroker(int id) =>
         Facts.Brokers.Any(broker => broker.Id == id) ? new(_byBroker[id]) : HealthState.Unknown;
 
-    /// <remarks>A broker knows its own disks, also without a quorum.</remarks>
+    /// <remarks>A directory's state is valid even without a quorum, because the broker reports it directly.</remarks>
     public HealthState OfDirectory(int brokerId, string path)
     {
         var broker = Facts.Brokers.FirstOrDefault(candidate => candidate.Id == brokerId);

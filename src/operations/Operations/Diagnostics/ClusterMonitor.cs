@@ -1,6 +1,6 @@
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>What is wrong with a cluster, the greatest danger first.</summary>
+/// <summary>A cluster's active alerts, most severe first.</summary>
 /// <param name="IsCurrent">
 /// False if a check is still running. The alerts are then those of the previous check, if any.
 /// </param>
@@ -38,7 +38,7 @@ public sealed class ClusterMonitor(
     public int Slowdown => 1 + (_facts.Brokers.Count / 10);
 
     /// <summary>Checks the cluster unless the last check is recent.</summary>
-    /// <param name="timeout">How long to wait for that check. It continues afterwards.</param>
+    /// <param name="timeout">How long to wait for the check. After a timeout it continues in the background.</param>
     public async Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation = default)
     {
         Task check;
@@ -89,7 +89,7 @@ public sealed class ClusterMonitor(
         }
         catch (Exception) when (_stopping.IsCancellationRequested)
         {
-            // The stop has cut off the requests, which says nothing about the cluster.
+            // The monitor is stopping and cancelled the requests, so this is not a cluster problem.
             return;
         }
         catch (Exception e)

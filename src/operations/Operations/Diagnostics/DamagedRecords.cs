@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Finds records that a broker cannot read from its disk, or has given up.</summary>
+/// <summary>Finds records that a broker cannot read from its disk, or has declared lost.</summary>
 internal sealed class DamagedRecords : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>

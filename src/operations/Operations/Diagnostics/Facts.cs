@@ -8,7 +8,7 @@ namespace Milena.Operations.Diagnostics;
 /// <summary>The input of the checks. Unknown facts are null or empty.</summary>
 public sealed record Facts
 {
-    /// <summary>When they were read.</summary>
+    /// <summary>When the facts were read.</summary>
     public DateTimeOffset At { get; init; }
 
     public MachineFacts? Machine { get; init; }
@@ -51,9 +51,9 @@ public sealed record Facts
     public LagLimits Limits { get; init; } = LagLimits.Default;
 
     /// <summary>
-    /// False if leaders, ISRs and fenced brokers may be out of date: a broker without a quorum goes on serving the
-    /// metadata that it has. Where the client may not see the quorum, the only sign of that is a silent broker that is
-    /// not fenced.
+    /// False if the metadata about leaders, ISRs and fenced brokers may be stale, because a broker without a quorum
+    /// keeps serving its last metadata. If the client cannot see the quorum, an unresponsive broker that has not been
+    /// fenced is the only sign of this.
     /// </summary>
     public bool IsMetadataConfirmed
     {
@@ -109,7 +109,7 @@ public sealed record Facts
         ];
     }
 
-    /// <summary>The size of each partition's largest replica, which stands for the leader's complete log.</summary>
+    /// <summary>The size of each partition's largest replica, as an estimate of the leader's log size.</summary>
     internal Dictionary<TopicPartition, long?> PartitionSizes() => Brokers.SelectMany(broker => broker.Directories)
         .SelectMany(directory => directory.Replicas)
         .Where(replica => !replica.IsFuture)
@@ -117,8 +117,8 @@ public sealed record Facts
         .ToDictionary(sizes => sizes.Key, sizes => sizes.Max());
 
     /// <summary>
-    /// Leaves out groups that have offsets in a mirrored topic and no members: their consumers still read at the
-    /// source.
+    /// Returns the groups that consume in this cluster. Omits empty groups with offsets in a mirrored topic, because
+    /// their consumers still read from the mirror's source.
     /// </summary>
     internal IEnumerable<GroupFacts> OwnGroups()
     {
@@ -144,7 +144,7 @@ public sealed record Facts
     }
 
     /// <summary>
-    /// Null unless all nodes with a service are down. No node then runs or reports its connectors or queries.
+    /// Returns an error if all nodes that ran a service are down, so that none reports its connectors or queries.
     /// </summary>
     private string? DescribeLostService(Facts before, Func<NodeReport, bool> serves)
     {
@@ -161,8 +161,8 @@ public sealed record Facts
     }
 
     /// <summary>
-    /// Keeps the earlier lag of groups that are affected by a partition without a leader. Such a partition reports no
-    /// end offset and, in the offsets topic, no groups.
+    /// Keeps the earlier lag of groups affected by a leaderless partition. Such a partition has no known end offset,
+    /// and if it belongs to the offsets topic, its groups are not listed at all.
     /// </summary>
     private IReadOnlyList<GroupFacts> MergeEarlierGroups(IReadOnlyList<GroupFacts> before)
     {
@@ -177,8 +177,8 @@ public sealed record Facts
 
         var hidesGroups = leaderless.Any(partition => partition.Topic == TopicNames.ConsumerOffsets);
         var reported = Groups.ToDictionary(group => group.Lag.Group);
-        var kept = before.Where(IsAffected).ToDictionary(group => group.Lag.Group);
-        return [.. Groups.Where(group => !kept.ContainsKey(group.Lag.Group)), .. kept.Values];
+        var carriedOver = before.Where(IsAffected).ToDictionary(group => group.Lag.Group);
+        return [.. Groups.Where(group => !carriedOver.ContainsKey(group.Lag.Group)), .. carriedOver.Values];
 
         bool IsAffected(GroupFacts earlier)
         {
@@ -226,20 +226,20 @@ public sealed record BrokerFacts(int Id, bool IsFenced = false, string? Versions
 
     public bool Responds => !IsFenced && !IsSilent;
 
-    /// <summary>Whether the broker says that it hears no leader of the metadata quorum.</summary>
+    /// <summary>Whether the broker reports that it has no contact with a leader of the metadata quorum.</summary>
     public bool IsCutOff => Responds && Report?.QuorumLeader < 0;
 
-    /// <summary>Null for a broker that has none, such as Kafka's, and for a client that may not see it.</summary>
+    /// <summary>The node's self-report; null for Apache Kafka brokers, or if the client may not read it.</summary>
     public NodeReport? Report { get; init; }
 
     /// <inheritdoc cref="Model.LeftTierStore"/>
     public string? LeftTierStore { get; init; }
 }
 
-/// <param name="HasFailed">Whether the broker cannot use it any more.</param>
-/// <param name="GrowthPerHour">Bytes that its partitions grew in the last hour; null where it is not known.</param>
+/// <param name="HasFailed">Whether the broker can no longer use the directory.</param>
+/// <param name="GrowthPerHour">The bytes added to the directory in the last hour; null if unknown.</param>
 /// <param name="ReservedBytes">
-/// The broker refuses records for this directory when less is free; null if it has no such limit.
+/// The free space below which the broker rejects writes to this directory; null if there is no such limit.
 /// </param>
 public sealed record DirectoryFacts(
     string Path,

@@ -14,7 +14,7 @@ namespace Milena.Operations.Diagnostics;
 /// that change while a cluster runs, as a node does periodically.
 /// </param>
 /// <param name="work">
-/// Asked for connectors and queries where no broker reports them; null to leave them unknown then.
+/// The fallback for reading connectors and queries when no broker reports them; null for no fallback.
 /// </param>
 public sealed class FactsReader(MilenaClient client, SecurityOptions? security, WorkReader? work = null)
 {
@@ -28,7 +28,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// <summary>How long a service, or the coordinators, may take to respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(10);
 
-    /// <summary>The most groups whose unread records are read in one check, to learn their age.</summary>
+    /// <summary>The maximum number of groups whose time lag is measured per check, which requires reading records.</summary>
     private const int MaxGroupsWithTimeLag = 200;
 
     private readonly AdminClient _admin = client.Admin;
@@ -42,7 +42,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     {
         var facts = await Health.ReadAsync(cancellation).ConfigureAwait(false);
         var responding = facts.Brokers.Where(broker => broker.Responds).ToList();
-        // Requests for mirrors and groups would only wait for their timeouts.
+        // Without a quorum, skip the requests for mirrors and groups, which would only time out.
         var lacksQuorum = responding.Count > 0 && responding.TrueForAll(broker => broker.IsCutOff);
         var mirrors = lacksQuorum
             ? Task.FromResult(new Listing<MirrorStatus>([], NoQuorum))
@@ -64,10 +64,10 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
 
         var reachable = facts.ReachablePartitions();
         var tierRequest = FindTopicsWithoutTierAsync(topics, reachable, cancellation);
-        var numbers = await Numbers.RequestAsync(_admin, facts, cancellation).ConfigureAwait(false);
+        var offsets = await Numbers.RequestAsync(_admin, facts, cancellation).ConfigureAwait(false);
 
-        // After the first offsets: a group that is read before them could seem to have missed what retention has
-        // deleted since.
+        // Read the groups after the log start offsets. In the opposite order, a group could appear to have missed
+        // records that it consumed, and retention deleted, in between.
         var groupsRequest = lacksQuorum
             ? Task.FromResult<(IReadOnlyList<GroupFacts>, string?)>(([], NoQuorum))
             : ReadGroupsAsync(limits, cancellation);
@@ -75,7 +75,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
 
         // Skip topics whose tiered storage is unavailable: a lookup of their old records by time would fail too.
         var growthShares = await MeasureGrowthSharesAsync(
-            topics, [.. reachable.Where(partition => !withoutTier.Contains(partition.Topic))], numbers, cancellation)
+            topics, [.. reachable.Where(partition => !withoutTier.Contains(partition.Topic))], offsets, cancellation)
             .ConfigureAwait(false);
         var (groups, problem) = await groupsRequest.ConfigureAwait(false);
         return facts with
@@ -85,7 +85,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             Queries = await queries.ConfigureAwait(false),
             Mirrors = await mirrors.ConfigureAwait(false),
             Limits = limits,
-            Starts = numbers.First?.ToDictionary(pair => pair.Key, pair => pair.Value.Offset ?? 0) ?? [],
+            Starts = offsets.First?.ToDictionary(pair => pair.Key, pair => pair.Value.Offset ?? 0) ?? [],
             Topics = topics,
             Groups = groups,
             GroupsProblem = problem,
@@ -138,8 +138,8 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         var values = GetSettingValues(settings);
         if (security is not null && settings?.GetValueOrDefault(Listeners) is { IsDefault: true })
         {
-            // The broker got its address from another setting. Use the advertised address, and this client's protocol,
-            // which shows whether a login is needed.
+            // "listeners" is unset, so the broker's address comes from another setting. Rebuild it from the advertised
+            // address and this client's protocol, which shows whether authentication is required.
             var protocol = security switch
             {
                 { Sasl: not null } => "SASL_SSL",
@@ -163,9 +163,9 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// offsets.
     /// </returns>
     private async Task<Dictionary<TopicPartition, double>?> MeasureGrowthSharesAsync(
-        List<TopicFacts> topics, List<TopicPartition> reachable, Numbers numbers, CancellationToken cancellation)
+        List<TopicFacts> topics, List<TopicPartition> reachable, Numbers offsets, CancellationToken cancellation)
     {
-        if (numbers is not { First: { } first, End: { } end })
+        if (offsets is not { First: { } first, End: { } end })
         {
             return null;
         }
@@ -292,8 +292,8 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// Finds the groups that may have unread records from before a time, with the times of their first unread records.
     /// </summary>
     /// <remarks>
-    /// One request for offsets by time rules out the groups that keep up. The records of the others are read: what a
-    /// group has not read may be no more than a transaction's marker.
+    /// A single offset lookup by timestamp rules out the groups that keep up. For the other groups the records must be
+    /// read, because an apparent lag may consist only of a transaction marker.
     /// </remarks>
     private async Task<IReadOnlyList<GroupLag>> FindLagsOlderThanAsync(
         List<GroupLag> lags, DateTimeOffset time, CancellationToken cancellation)
@@ -322,7 +322,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            // The ages stay unknown. What holds up the brokers has a finding of its own.
+            // Leave the time lags unknown. Whatever slows the brokers down is reported by another check.
             return [];
         }
 

@@ -1,12 +1,12 @@
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>How bad it is when a finding is left as it is.</summary>
+/// <summary>The severity of a finding.</summary>
 public enum Danger
 {
-    /// <summary>It costs time, or can become a danger.</summary>
+    /// <summary>The problem costs time, or may become dangerous.</summary>
     Notice,
 
-    /// <summary>The next failure, or some days, make it serious.</summary>
+    /// <summary>The problem becomes serious with the next failure, or within days.</summary>
     Warning,
 
     /// <summary>
@@ -31,8 +31,8 @@ public sealed record Subject(SubjectKind Kind, string Name)
     internal static Subject Broker(int id) => new(SubjectKind.Broker, $"{id}");
 }
 
-/// <param name="Problem">What is the case, as a sentence.</param>
-/// <param name="Remedy">What to do, as a sentence.</param>
+/// <param name="Problem">A sentence that describes the problem.</param>
+/// <param name="Remedy">A sentence that tells the operator how to fix the problem.</param>
 public sealed record Finding(Danger Danger, string Problem, string Remedy)
 {
     /// <summary>
@@ -41,10 +41,10 @@ public sealed record Finding(Danger Danger, string Problem, string Remedy)
     /// </summary>
     public string About { get; init; } = "";
 
-    /// <summary>What to look at first; null where the finding is about the whole cluster or a machine.</summary>
+    /// <summary>The affected resource; null if the finding concerns the whole cluster or a machine.</summary>
     public Subject? Subject { get; init; }
 
-    /// <summary>When the problem began, where the facts tell that.</summary>
+    /// <summary>When the problem began, if known.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>The brokers, log directories and partitions that are not healthy because of it.</summary>
@@ -57,7 +57,7 @@ public sealed record Finding(Danger Danger, string Problem, string Remedy)
     public override string ToString() => $"{DangerName}: {Problem} {Remedy}";
 }
 
-/// <summary>One rule for a cluster or a machine.</summary>
+/// <summary>A diagnostic check of a cluster or a machine.</summary>
 public interface ICheck
 {
     /// <returns>Empty if all is well, or if the facts are not sufficient.</returns>
@@ -68,7 +68,7 @@ public interface ICheck
 public static class Checks
 {
     /// <summary>
-    /// The checks of <see cref="Health"/> behind <see cref="ClusterHealth"/>. Their findings have symptoms.
+    /// The subset of <see cref="Health"/> whose findings carry symptoms, from which <see cref="ClusterHealth"/> is built.
     /// </summary>
     internal static IReadOnlyList<ICheck> States { get; } =
     [
@@ -82,8 +82,7 @@ public static class Checks
     ];
 
     /// <summary>
-    /// What comes and goes while a cluster runs. These checks are the result that commands, pages, alerts and metrics
-    /// show.
+    /// The checks for runtime problems. Their findings appear in commands, console pages, alerts and metrics.
     /// </summary>
     /// <remarks>
     /// A check's class name starts the id of its alerts, which users match in metrics and webhooks. Do not rename one.
@@ -109,8 +108,8 @@ public static class Checks
     ];
 
     /// <summary>
-    /// What <c>milena doctor</c> adds: how a cluster and its machine are set up. That may be meant so, and raises no
-    /// alert.
+    /// The configuration checks that only <c>milena doctor</c> runs. They raise no alerts, because the configuration
+    /// may be intentional.
     /// </summary>
     internal static IReadOnlyList<ICheck> Setup { get; } =
     [
@@ -128,12 +127,12 @@ public static class Checks
         new HugePages(),
     ];
 
-    /// <summary>What is wrong, the greatest danger first.</summary>
+    /// <summary>Runs all checks and returns their findings, most severe first.</summary>
     public static IReadOnlyList<Finding> Check(Facts facts) =>
         [.. Health.Concat(Setup).SelectMany(check => check.Check(facts)).OrderByDescending(finding => finding.Danger)];
 
     /// <summary>
-    /// A name as one word of a shell's command, so that a remedy can be pasted whatever the name holds.
+    /// Quotes a name as a single shell argument, so that a suggested command can be pasted safely.
     /// </summary>
     internal static string QuoteForShell(string name)
     {
@@ -143,7 +142,7 @@ public static class Checks
         return name.StartsWith('-') ? $"-- {word}" : word;
     }
 
-    /// <summary>Another program's message, ended so that a sentence can follow it.</summary>
+    /// <summary>Appends a period unless the message already ends a sentence.</summary>
     internal static string EndSentence(string message)
     {
         var trimmed = message.TrimEnd();

@@ -19,8 +19,8 @@ internal sealed class LateGroups : ICheck
         foreach (var group in facts.OwnGroups().OrderByDescending(group => group.Lag.Records))
         {
             var owner = owners.GetValueOrDefault(group.Lag.Group);
-            // The group of a connector or query that does not run is late on purpose, or for a cause that has a finding
-            // of its own.
+            // Ignore the lag of a connector or query that is not running. Either it was paused on purpose, or another
+            // check reports the cause.
             var late = owner is { Condition: not Condition.Running } ? null : CheckLag(facts, group, owner);
             if ((CheckOffsetsInRange(facts, group, owner) ?? late) is { } finding)
             {
@@ -33,7 +33,7 @@ internal sealed class LateGroups : ICheck
         }
     }
 
-    /// <summary>Whether a group has the name of a connector's or query's, and no node could say whose it is.</summary>
+    /// <summary>Whether a group is named like that of a connector or query, but no node can confirm its owner.</summary>
     internal static bool SeemsOwned(Facts facts, string group)
     {
         if (group.StartsWith("connect-", StringComparison.Ordinal))
@@ -94,13 +94,13 @@ internal sealed class LateGroups : ICheck
         }
 
         var name = DescribeReader(lag, owner);
-        var word = Checks.QuoteForShell(lag.Group);
+        var quotedGroup = Checks.QuoteForShell(lag.Group);
         if (owner is not null)
         {
             return new(
                 Danger.Warning,
                 $"{name} has {excess}.",
-                $"It needs more tasks or nodes if it does not catch up: milena group describe {word}");
+                $"It needs more tasks or nodes if it does not catch up: milena group describe {quotedGroup}");
         }
 
         if (group.Members != 0)
@@ -108,7 +108,7 @@ internal sealed class LateGroups : ICheck
             return new(
                 Danger.Warning,
                 $"{name} has {excess}.",
-                $"See whether its consumers run and keep up: milena group describe {word}");
+                $"See whether its consumers run and keep up: milena group describe {quotedGroup}");
         }
 
         return new(Danger.Warning, $"{name} has no members, and {excess}.", DescribeEmptyGroupRemedy(facts, lag.Group));
@@ -123,7 +123,7 @@ internal sealed class LateGroups : ICheck
             return $"a lag of more than {limits.Records} records";
         }
 
-        // A sink commits when it has written a whole file, which may rightly take hours.
+        // Exempt sinks from the time limit. A sink may commit only after writing a whole file, which can take hours.
         if (owner?.Subject.Kind != SubjectKind.Connector && limits.Age is { } maxAge && lag.Age(facts.At) > maxAge)
         {
             return $"a time lag of more than {FormatAge(maxAge)}";
@@ -159,7 +159,7 @@ internal sealed class LateGroups : ICheck
     }
 }
 
-/// <summary>Finds groups whose consumers have left, before that makes them late.</summary>
+/// <summary>Finds groups that have lag and no members, but have not yet exceeded the lag limits.</summary>
 internal sealed class AbandonedGroups : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
