@@ -23,7 +23,7 @@ internal sealed class LeaderlessPartitions : ICheck
         return [finding];
     }
 
-    /// <summary>Names the partitions in order, since brokers list topics in any.</summary>
+    /// <summary>Creates a finding that lists partitions. Sorts them, because brokers return topics in any order.</summary>
     internal static Finding CreatePartitionFinding(
         Danger danger, string problem, IReadOnlyList<Symptom> symptoms, string remedy)
     {
@@ -76,7 +76,7 @@ internal sealed class MissingReplicas : ICheck
     }
 }
 
-/// <summary>Without this alert, a cluster that cannot be looked at would seem to be healthy.</summary>
+/// <summary>Reports that the cluster cannot be queried. Otherwise it would appear healthy.</summary>
 internal sealed class SilentCluster : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
@@ -94,6 +94,7 @@ internal sealed class SilentCluster : ICheck
     }
 }
 
+/// <summary>Reports that consumer groups cannot be read from their coordinators.</summary>
 internal sealed class SilentCoordinators : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
@@ -111,6 +112,7 @@ internal sealed class SilentCoordinators : ICheck
     }
 }
 
+/// <summary>Finds brokers that are fenced, unresponsive, or disconnected from a working quorum.</summary>
 internal sealed class SilentBrokers : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
@@ -180,6 +182,7 @@ internal sealed class QuorumWithoutLeader : ICheck
     }
 }
 
+/// <summary>Finds topics whose tiered storage is unavailable.</summary>
 internal sealed class SilentTier : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
@@ -201,6 +204,7 @@ internal sealed class SilentTier : ICheck
     }
 }
 
+/// <summary>Finds records left behind in a tiered store that brokers are no longer configured to use.</summary>
 internal sealed class LeftRecords : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
@@ -215,7 +219,7 @@ internal sealed class LeftRecords : ICheck
             { About = group.Key!, Subject = Subject.Broker(group.First().Id) });
 }
 
-/// <summary>Says what the doctor cannot see, so that its silence is not taken for health.</summary>
+/// <summary>Reports checks skipped for lack of node reports, so that no findings is not mistaken for health.</summary>
 internal sealed class MissingReports : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)

@@ -5,20 +5,20 @@ using Milena.Model;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>
-/// Reads the facts behind <see cref="ClusterHealth"/>: one broker's metadata, and what the brokers and the quorum
-/// confirm of it.
+/// Reads the facts for <see cref="ClusterHealth"/>. Takes the metadata from one broker, then verifies it by querying the
+/// brokers and the quorum.
 /// </summary>
 /// <param name="whenUnreachable">
-/// Completes when a connection to a broker has failed; null if the client's transport does not tell.
+/// Returns a task that completes when a connection to the broker fails; null if the transport does not report this.
 /// </param>
 internal sealed class HealthReader(
     AdminClient admin, Func<BrokerDescription, Task>? whenUnreachable = null, TimeSpan? timeout = null)
 {
-    /// <summary>Lets the client connect again, in case only one connection was lost.</summary>
+    /// <summary>The time allowed for reconnecting after a failure, in case only one connection was lost.</summary>
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Long by default, because a slow response is no failure. Evidence of a failure ends the wait sooner.
+    /// Long by default, because a slow broker has not necessarily failed. A detected failure shortens the wait.
     /// </summary>
     private readonly TimeSpan _timeout = timeout ?? ResponseTimeout.FromSeconds(20);
 
@@ -47,8 +47,8 @@ internal sealed class HealthReader(
     }
 
     /// <summary>
-    /// Asks only the brokers of these topics, and only what the client is allowed to, because brokers record each
-    /// denial.
+    /// Reads the facts for the given topics from the brokers that host them. Sends only authorized requests, because
+    /// brokers log each denial.
     /// </summary>
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public async Task<Facts> ReadAsync(IEnumerable<TopicDescription> topics, CancellationToken cancellation = default)
@@ -60,17 +60,17 @@ internal sealed class HealthReader(
         }
 
         var cluster = await DescribeClusterAsync(includeRights: true, cancellation).ConfigureAwait(false);
-        var mayDescribe = cluster.AuthorizedOperations?.Contains(AclOperation.Describe) != false;
+        var mayDescribe = cluster.AuthorizedOperations?.Contains(AclOperation.Describe) ?? true;
         var reader = new BrokerReader(admin)
         {
-            ReadsSettings = cluster.AuthorizedOperations?.Contains(AclOperation.DescribeConfigs) != false,
+            ReadsSettings = cluster.AuthorizedOperations?.Contains(AclOperation.DescribeConfigs) ?? true,
         };
         var partitionsByLeader = facts.Partitions()
             .ToLookup(partition => partition.State.Leader, partition => partition.Name);
         var partitionsByBroker = facts.Partitions()
             .SelectMany(partition => partition.State.Replicas, (partition, broker) => (Broker: broker, partition.Name))
             .ToLookup(replica => replica.Broker, replica => replica.Name);
-        // If all of them are fenced, the other brokers have to confirm that.
+        // Query only the hosting brokers. If all of those are fenced, query the others too, to confirm the metadata.
         if (cluster.Brokers.Any(broker => partitionsByBroker.Contains(broker.Id) && !broker.IsFenced))
         {
             cluster = cluster with
@@ -93,7 +93,7 @@ internal sealed class HealthReader(
                 : reader.ProbeAsync(id, partitionsByLeader[id], deadline);
     }
 
-    /// <summary>Reads no topics, and does not ask the quorum.</summary>
+    /// <summary>Reads the brokers' log directories, without querying topics or the quorum.</summary>
     /// <param name="ids">Empty for all brokers.</param>
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public async Task<Facts> ReadDirectoriesAsync(
@@ -107,7 +107,8 @@ internal sealed class HealthReader(
     }
 
     /// <summary>
-    /// Whether the first broker that responds hears no quorum leader. False if the client may not ask, and for Kafka.
+    /// Whether the first responding broker reports no quorum leader. Always false for an unauthorized client, and for
+    /// Apache Kafka.
     /// </summary>
     /// <exception cref="ClientException">The cluster does not respond, or refuses.</exception>
     public async Task<bool> LacksQuorumAsync(CancellationToken cancellation)
@@ -136,8 +137,8 @@ internal sealed class HealthReader(
     }
 
     /// <summary>
-    /// For views of groups. Without a quorum, dead coordinators are not replaced, and requests to them last until their
-    /// timeout.
+    /// Throws if the quorum has no leader. Call it before querying groups: without a quorum, failed coordinators are
+    /// not replaced, and requests to them hang until they time out.
     /// </summary>
     /// <exception cref="ClientException">The quorum has no leader, or the cluster does not respond.</exception>
     public async Task RequireQuorumAsync(string subject, CancellationToken cancellation)
@@ -170,7 +171,7 @@ internal sealed class HealthReader(
             var broker = await ReadBrokerAsync(description, request, deadline.Token).ConfigureAwait(false);
             if (broker.IsCutOff)
             {
-                // No controller fences the dead brokers now, so their requests would last until the timeout.
+                // Shorten the deadline. Without a quorum, failed brokers are not fenced, and requests to them hang.
                 deadline.CancelAfter(ReconnectTimeout);
             }
 
@@ -222,7 +223,7 @@ internal sealed class HealthReader(
         return await reading.ConfigureAwait(false);
     }
 
-    /// <summary>For brokers that do not report the leader themselves, such as Kafka's.</summary>
+    /// <summary>Queries the quorum for its leader. Needed for brokers without a node report, such as Kafka's.</summary>
     /// <returns>
     /// -1 if no leader is found within <see cref="_timeout"/>; null if the cluster does not report it to this client.
     /// </returns>

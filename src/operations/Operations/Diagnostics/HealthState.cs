@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>In the order in which views name them.</summary>
+/// <summary>The kinds of health problems, in display order.</summary>
 public enum SymptomKind
 {
     Silent,
@@ -13,11 +13,11 @@ public enum SymptomKind
     Damaged,
     OutOfSync,
 
-    /// <summary>Nothing confirms what the metadata says.</summary>
+    /// <summary>The metadata could not be confirmed, and may be stale.</summary>
     Unknown,
 }
 
-/// <summary>What a finding means for the state of the broker, log directory and partition that are named.</summary>
+/// <summary>The effect of a finding on a specific broker, log directory or partition.</summary>
 public sealed record Symptom(
     SymptomKind Kind, int? Broker = null, string? Directory = null, TopicPartition? Partition = null);
 
@@ -36,6 +36,6 @@ public sealed class HealthState(IEnumerable<Symptom> symptoms)
 
     public bool IsHealthy => Symptoms.Count == 0;
 
-    /// <summary>Null if it is healthy.</summary>
+    /// <summary>The most severe symptom; null if there are no symptoms.</summary>
     public SymptomKind? Worst => IsHealthy ? null : Symptoms[0].Kind;
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Looks at the machine that this program runs on.</summary>
+/// <summary>Reads the resource limits, memory and data volume of the local machine.</summary>
 public static class MachineReader
 {
     /// <summary>
@@ -11,10 +11,10 @@ public static class MachineReader
     /// <param name="data">A node's data directory; null where it is not known.</param>
     /// <exception cref="DirectoryNotFoundException">There is no such directory.</exception>
     public static MachineFacts Read(string? data) => new(
-        // The limit of this process: a node of the same user and service manager has the same.
-        ReadNumber("/proc/self/limits", "Max open files", word: 3),
-        ReadNumber("/proc/meminfo", "MemTotal:", word: 1) * 1024,
-        ReadNumber("/proc/meminfo", "MemAvailable:", word: 1) * 1024,
+        // Read this process's limit. A node run by the same user and service manager has the same limit.
+        ReadNumber("/proc/self/limits", "Max open files", fieldIndex: 3),
+        ReadNumber("/proc/meminfo", "MemTotal:", fieldIndex: 1) * 1024,
+        ReadNumber("/proc/meminfo", "MemAvailable:", fieldIndex: 1) * 1024,
         ReadHugePagesMode("/sys/kernel/mm/transparent_hugepage/enabled"),
         data is null ? null : ReadVolume(data));
 
@@ -40,7 +40,7 @@ public static class MachineReader
     }
 
     /// <returns>Null where the system has no such file or line, or no number there, such as <c>unlimited</c>.</returns>
-    private static long? ReadNumber(string file, string linePrefix, int word)
+    private static long? ReadNumber(string file, string linePrefix, int fieldIndex)
     {
         if (!File.Exists(file))
         {
@@ -48,11 +48,11 @@ public static class MachineReader
         }
 
         var match = File.ReadLines(file).FirstOrDefault(line => line.StartsWith(linePrefix, StringComparison.Ordinal));
-        var text = match?.Split(' ', StringSplitOptions.RemoveEmptyEntries).ElementAtOrDefault(word);
+        var text = match?.Split(' ', StringSplitOptions.RemoveEmptyEntries).ElementAtOrDefault(fieldIndex);
         return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
     }
 
-    /// <summary>The choice in brackets of <c>always [madvise] never</c>.</summary>
+    /// <summary>Reads the active mode, which the kernel marks with brackets: <c>always [madvise] never</c>.</summary>
     private static string? ReadHugePagesMode(string file) =>
         File.Exists(file) && File.ReadAllText(file).Split('[', ']') is [_, var chosen, ..] ? chosen : null;
 }

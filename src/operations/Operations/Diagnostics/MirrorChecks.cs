@@ -6,7 +6,7 @@ using Milena.Wire;
 namespace Milena.Operations.Diagnostics;
 
 /// <summary>
-/// Finds mirrors whose source is away, partitions that have stopped, and topics that are further behind than the limits
+/// Finds mirrors whose source is unreachable, stopped partitions, and topics that are further behind than the limits
 /// allow.
 /// </summary>
 internal sealed class HeldUpMirrors : ICheck
@@ -30,7 +30,7 @@ internal sealed class HeldUpMirrors : ICheck
         .Where(topic => topic.IsFromSource() && !topic.Description.IsPaused)
         .OrderBy(topic => topic.Name, StringComparer.Ordinal);
 
-    // One id for both sentences: when a source goes away, its partitions fail one after the other.
+    // Partial and total stops share one alert id, because partitions fail one by one when the source goes down.
     private static Finding? CheckStoppedPartitions(MirrorStatus mirror)
     {
         var stopped = GetFetchedTopics(mirror)
@@ -64,7 +64,7 @@ internal sealed class HeldUpMirrors : ICheck
         return new Finding(Danger.Serious, problem, remedy) { About = "stopped" };
     }
 
-    // The figures stay out of the sentence, so that it stays the same while the problem lasts.
+    // The message omits the lag values, so that it does not change while the alert is active.
     private static Finding? CheckLag(MirrorStatus mirror, Facts facts)
     {
         var late = GetFetchedTopics(mirror)
@@ -102,8 +102,8 @@ internal sealed class HeldUpMirrors : ICheck
 }
 
 /// <summary>
-/// Finds what a mirror fails to copy beside records, and its notes that need a person, such as writers left on the
-/// source.
+/// Finds failures to mirror anything other than records, and warnings that need an operator, such as producers that
+/// still write to the source.
 /// </summary>
 internal sealed class IncompleteMirrors : ICheck
 {
@@ -116,8 +116,8 @@ internal sealed class IncompleteMirrors : ICheck
 
     private static Finding? CheckRoundError(MirrorStatus mirror, MirrorRound round)
     {
-        // An unreachable source fails every round, and has its own finding. After the last cutover it may be gone on
-        // purpose.
+        // Ignore errors caused by an unreachable source, which HeldUpMirrors reports. Also ignore them once all topics
+        // are cut over, because the source may have been shut down on purpose.
         if (round.Error is not { } error || HeldUpMirrors.HasStoppedEntirely(mirror) || IsCutoverComplete(mirror))
         {
             return null;
@@ -138,7 +138,7 @@ internal sealed class IncompleteMirrors : ICheck
         var warnings = round.Notes.Where(note => note.IsWarning)
             .OrderBy(note => note.Subject, StringComparer.Ordinal)
             .ToList();
-        if (warnings is not [var first, .. var others])
+        if (warnings is not [var first, .. var otherWarnings])
         {
             return null;
         }
@@ -148,9 +148,9 @@ internal sealed class IncompleteMirrors : ICheck
             topic => topic.Health == MirrorHealth.Failing && topic.Problem == first.Text);
         var danger = failsTopic ? Danger.Serious : Danger.Warning;
         var problem = $"The mirror {mirror.Name} warns of {first.Subject}: {Checks.EndSentence(first.Text)}";
-        if (others.Count > 0)
+        if (otherWarnings.Count > 0)
         {
-            problem += $" It also warns of {Checks.Names(others.ConvertAll(note => note.Subject))}.";
+            problem += $" It also warns of {Checks.Names(otherWarnings.ConvertAll(note => note.Subject))}.";
         }
 
         return new Finding(danger, problem, $"To see all of its notes: {HeldUpMirrors.FormatStatusCommand(mirror)}")

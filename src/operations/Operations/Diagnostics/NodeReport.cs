@@ -11,24 +11,24 @@ namespace Milena.Operations.Diagnostics;
 public sealed record CertificateFacts(string Listener, DateTimeOffset End);
 
 /// <summary>Records that a broker cannot serve.</summary>
-/// <param name="Partition">As <c>topic-0</c>.</param>
-/// <param name="To">Exclusive.</param>
+/// <param name="Partition">The partition, in the form <c>topic-0</c>.</param>
+/// <param name="To">The exclusive end offset of the damaged range.</param>
 /// <param name="IsLost">
-/// False while the broker tries to get them from another replica; true once it has gone on without them.
+/// False while the broker tries to recover the records from another replica; true once it has given up.
 /// </param>
 public sealed record DamageFacts(
     string Partition, long From, long To, string Reason, bool IsLost, bool HasOtherReplicas);
 
 /// <summary>How far a consumer group may be behind.</summary>
-/// <param name="Records">How many unread records it may have; null for any number.</param>
-/// <param name="Age">How old its oldest unread record may be; null for any age.</param>
+/// <param name="Records">The maximum number of unread records; null for no limit.</param>
+/// <param name="Age">The maximum age of the oldest unread record; null for no limit.</param>
 public sealed record LagLimits(long? Records, TimeSpan? Age)
 {
     public static LagLimits Default { get; } = new(null, TimeSpan.FromMinutes(15));
 }
 
-/// <summary>What only a node knows of itself. It reaches clients as <see cref="NodeReports"/> describes.</summary>
-/// <remarks>Nodes and clients of different versions read each other's reports: add members, and rename none.</remarks>
+/// <summary>A node's report of its local state. See <see cref="NodeReports"/> for how clients read it.</summary>
+/// <remarks>Reports are exchanged between versions, so members may be added but must never be renamed.</remarks>
 public sealed record NodeReport
 {
     private static readonly JsonSerializerOptions Json = new() { Converters = { new JsonStringEnumConverter() } };
@@ -46,7 +46,7 @@ public sealed record NodeReport
     public IReadOnlyList<ScheduleFacts> StalledSchedules { get; init; } = [];
 
     /// <summary>
-    /// The leader of the metadata quorum; -1 if the node hears none, null from a version that does not report it.
+    /// The leader of the metadata quorum; -1 if the node has no contact with one; null if the node is too old to say.
     /// </summary>
     public int? QuorumLeader { get; init; }
 
@@ -58,10 +58,10 @@ public sealed record NodeReport
 
     public LagLimits Limits { get; init; } = LagLimits.Default;
 
-    /// <summary>Null from a version that does not report it.</summary>
+    /// <summary>The process's version, uptime and resource usage; null if the node is too old to report them.</summary>
     public ProcessFacts? Process { get; init; }
 
-    /// <summary>The text of a report of any kind.</summary>
+    /// <summary>Serializes a report of any kind to JSON.</summary>
     public static string Write<T>(T report) => JsonSerializer.Serialize(report, Json);
 
     /// <param name="name">One of <see cref="NodeReports"/>.</param>

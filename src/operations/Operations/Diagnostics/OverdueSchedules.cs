@@ -8,7 +8,7 @@ namespace Milena.Operations.Diagnostics;
 internal sealed class OverdueSchedules : ICheck
 {
     /// <summary>
-    /// Longer than a failover, and than the default timeout of a transaction that holds back a partition.
+    /// Long enough to ignore a failover, or an open transaction that blocks a partition until its default timeout.
     /// </summary>
     private static readonly TimeSpan MaxStall = TimeSpan.FromMinutes(2);
 

@@ -2,6 +2,7 @@ using System.Net;
 
 namespace Milena.Operations.Diagnostics;
 
+/// <summary>Finds topics with a single replica in a cluster that is large enough to replicate them.</summary>
 internal sealed class SingleCopies : ICheck
 {
     private const int RecommendedReplicas = 3;
@@ -28,6 +29,7 @@ internal sealed class SingleCopies : ICheck
     }
 }
 
+/// <summary>Finds replicated topics whose <c>min.insync.replicas</c> tolerates no broker failure.</summary>
 internal sealed class NoBrokerToSpare : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
@@ -69,6 +71,7 @@ internal sealed class UncleanElections : ICheck
     }
 }
 
+/// <summary>Finds clusters that use ACLs but still create topics automatically.</summary>
 internal sealed class AutomaticTopics : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)

@@ -3,7 +3,7 @@ using Milena.Operations.Connectors;
 
 namespace Milena.Operations.Diagnostics;
 
-/// <summary>Finds connectors that have failed, retry, or run nowhere.</summary>
+/// <summary>Finds connectors that have failed, are retrying, or are not assigned to a worker.</summary>
 public sealed class FailedConnectors : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) => facts.Connectors.Items.Select(Of).OfType<Finding>();
@@ -68,7 +68,7 @@ internal sealed class StalledQueries : ICheck
 }
 
 /// <summary>
-/// Without this check, connectors, queries and mirrors that cannot be looked at would seem to be healthy.
+/// Reports connectors, queries and mirrors whose state cannot be read. Otherwise they would appear healthy.
 /// </summary>
 internal sealed class SilentServices : ICheck
 {
@@ -77,7 +77,7 @@ internal sealed class SilentServices : ICheck
         {
             (What: "Connectors", facts.Connectors.Problem),
             (What: "Queries", facts.Queries.Problem),
-            // Most clusters have no mirror, and their silent brokers have findings of their own.
+            // Report this only if mirrors are known to exist. Unresponsive brokers are covered by another check.
             (What: "Mirrors", Problem: facts.Mirrors.Items.Count > 0 ? facts.Mirrors.Problem : null),
         }
         where service.Problem is not null

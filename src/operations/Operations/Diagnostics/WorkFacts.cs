@@ -17,14 +17,14 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem = null)
 }
 
 /// <summary>What the checks need to know of a connector.</summary>
-/// <param name="Since">Since when it retries.</param>
-/// <param name="Group">Null for a source.</param>
+/// <param name="Since">When the connector began retrying.</param>
+/// <param name="Group">A sink's consumer group; null for a source connector.</param>
 public sealed record ConnectorFacts(
     string Name, Condition Condition, string? Reason = null, DateTimeOffset? Since = null, string? Group = null)
 {
     private const int MaxReasonLength = 500;
 
-    /// <summary>Of the task that drops the largest share of its records; null if none has dropped any.</summary>
+    /// <summary>The drop report of the task with the highest drop ratio; null if no records were dropped.</summary>
     public DropReport? Dropped { get; init; }
 
     public static ConnectorFacts Of(ConnectorStatus status) => new(
@@ -50,15 +50,15 @@ public sealed record ConnectorFacts(
 }
 
 /// <summary>
-/// What the checks need to know of a persistent query. Not why it has failed: that may show records, which not all may
-/// read.
+/// The state of a persistent query, for the checks. The failure reason is omitted, because it may quote records that the
+/// reader is not authorized to see.
 /// </summary>
 public sealed record QueryFacts(string Id, Condition Condition, string? Group = null)
 {
-    /// <summary>Null if it has dropped no record. The cause quotes none.</summary>
+    /// <summary>The query's drop report, which never quotes records; null if no records were dropped.</summary>
     public DropReport? Dropped { get; init; }
 
-    /// <summary>Whether it has records to read, and has long committed none.</summary>
+    /// <summary>Whether the query has unread input but has not committed for a long time.</summary>
     public bool IsStalled { get; init; }
 
     public static QueryFacts Of(CatalogQuery query) => new(query.Id, GetCondition(query), query.Group)
@@ -78,11 +78,11 @@ public sealed record QueryFacts(string Id, Condition Condition, string? Group = 
 }
 
 /// <summary>
-/// The connector or query that reads with a consumer group. Without the group it writes records twice, or skips them.
+/// The connector or query that uses a consumer group. Deleting that group would make it duplicate or skip records.
 /// </summary>
 public sealed record GroupOwner(Subject Subject, Condition Condition)
 {
-    /// <returns>By the names of the groups.</returns>
+    /// <returns>The owners, keyed by group id.</returns>
     public static IReadOnlyDictionary<string, GroupOwner> Of(
         IEnumerable<ConnectorFacts> connectors, IEnumerable<QueryFacts> queries) =>
         connectors.Select(

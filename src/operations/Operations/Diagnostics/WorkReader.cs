@@ -22,15 +22,15 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
     public Task<Listing<ConnectorStatus>> ConnectorsAsync(CancellationToken cancellation) =>
         FetchListingAsync(
             connect(),
-            (http, within) => new ConnectorAdministration(http, http.BaseAddress!).ListAsync(within),
+            (http, deadline) => new ConnectorAdministration(http, http.BaseAddress!).ListAsync(deadline),
             cancellation);
 
     public Task<Listing<CatalogQuery>> QueriesAsync(CancellationToken cancellation) => FetchListingAsync(
         sql(),
-        async (http, within) =>
+        async (http, deadline) =>
         {
             using var client = new SqlClient(http);
-            return await SqlCatalog.LoadQueriesAsync(client, within).ConfigureAwait(false);
+            return await SqlCatalog.LoadQueriesAsync(client, deadline).ConfigureAwait(false);
         },
         cancellation);
 
@@ -44,11 +44,11 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
 
         using var http = HttpClientFactory.CreateClient(
             handler(), new HttpClientOptions { BaseAddress = service }, disposeHandler: false);
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(Timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(Timeout);
         try
         {
-            return new(await fetch(http, within.Token).ConfigureAwait(false));
+            return new(await fetch(http, deadline.Token).ConfigureAwait(false));
         }
         catch (OperationCanceledException)
         {

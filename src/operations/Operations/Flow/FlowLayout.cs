@@ -25,9 +25,9 @@ public sealed record FlowLayout(
     private const double PartGap = 10;
     private const int Sweeps = 12;
 
-    /// <summary>Places the parts of a flow below each other, the worst first.</summary>
+    /// <summary>Lays out the connected components of a flow from top to bottom, least healthy first.</summary>
     /// <param name="widthOf">
-    /// The width that a box needs for its texts. All boxes of a column get that of the widest.
+    /// Returns the width that a box needs for its text. All boxes in a column get the width of the widest one.
     /// </param>
     public static FlowLayout Of(FlowMap map, Func<FlowBox, double> widthOf)
     {

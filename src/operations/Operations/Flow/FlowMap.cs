@@ -3,7 +3,7 @@ using Milena.Operations.Lists;
 
 namespace Milena.Operations.Flow;
 
-/// <summary>What a box of the flow stands for.</summary>
+/// <summary>The kind of node (box) in the data flow diagram.</summary>
 public enum FlowKind
 {
     /// <summary>Applications that write to topics.</summary>
@@ -13,15 +13,15 @@ public enum FlowKind
     Query,
     Group,
 
-    /// <summary>Another cluster, by the name of the mirror that follows it.</summary>
+    /// <summary>A mirror's source cluster, labelled with the mirror's name.</summary>
     Mirror,
 }
 
-/// <summary>Something that records pass through, or end at.</summary>
-/// <param name="State">That of a group, such as Stable; null for other boxes.</param>
-/// <param name="Lag">Records that wait to be read; null where nothing is read.</param>
+/// <summary>A node in the data flow diagram.</summary>
+/// <param name="State">The state label of a group or mirror, such as Stable; null for other boxes.</param>
+/// <param name="Lag">The number of unread records; null if the box does not consume.</param>
 /// <param name="IsBehind">Whether the lag is more than a few seconds of incoming records.</param>
-/// <param name="RecordsPerSecond">What is written into a topic; null where it is not known.</param>
+/// <param name="RecordsPerSecond">A topic's write rate; null if unknown.</param>
 public sealed record FlowBox(
     FlowKind Kind,
     string Name,
@@ -31,15 +31,15 @@ public sealed record FlowBox(
     double? RecordsPerSecond = null)
 {
     /// <summary>
-    /// The number of unnamed producers in this box, which is named after their topics; 0 if brokers do not know. Null
-    /// for other boxes.
+    /// For a box of unnamed producers, which is labelled with their topics: the number of producers, or 0 if the
+    /// brokers cannot count them. Null for other boxes.
     /// </summary>
     public int? Nameless { get; init; }
 
-    /// <summary>How many boxes are folded into this one, whose name is their prefix; null for a single box.</summary>
+    /// <summary>The number of boxes merged into this one under their common prefix; null for a single box.</summary>
     public int? Folded { get; init; }
 
-    /// <summary>That of a connector, query or mirror. Other boxes count as running.</summary>
+    /// <summary>The condition of a connector, query or mirror. Other boxes count as running.</summary>
     public Condition Condition { get; init; } = Condition.Running;
 
     /// <summary>Why it has failed or is retrying; for a mirror, its state in a sentence.</summary>
@@ -53,7 +53,7 @@ public sealed record FlowBox(
 
     public static string IdOf(FlowKind kind, string name) => $"{kind.ToString().ToLowerInvariant()}:{name}";
 
-    /// <summary>One box for several of the same kind and condition, with the sums of their figures.</summary>
+    /// <summary>Merges boxes of the same kind and condition, and sums their lags and rates.</summary>
     internal static FlowBox Fold(string prefix, IReadOnlyList<FlowBox> boxes)
     {
         var first = boxes[0];
@@ -69,7 +69,7 @@ public sealed record FlowBox(
     }
 }
 
-/// <summary>Records flow from one box to another. Both are given by their ids.</summary>
+/// <summary>A directed edge in the diagram, between two box ids.</summary>
 public sealed record FlowLine(string From, string To);
 
 /// <summary>How records flow through a cluster.</summary>
@@ -77,7 +77,7 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
 {
     private const int MinFolded = 3;
 
-    /// <summary>One box, with everything that its records come from or go to.</summary>
+    /// <summary>Returns one box with everything upstream and downstream of it.</summary>
     public FlowMap Around(string id)
     {
         var found = new HashSet<string>(FindReachable(id, Lines.ToLookup(line => line.From, line => line.To)));
@@ -93,11 +93,10 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     public FlowMap Within(string prefix) => WithNeighbours(box => Prefixes.Has(box.Name, prefix));
 
     /// <summary>
-    /// Makes one box of those that share their kind and prefix. Different conditions, and sources and sinks, stay
-    /// apart.
+    /// Merges boxes that have the same kind, condition and name prefix. Sources are never merged with sinks.
     /// </summary>
     /// <param name="within">
-    /// The prefix that the user has opened: its boxes are folded by their next word. Null for none.
+    /// The prefix that the user has expanded, if any. Its boxes are merged by the next word of their names.
     /// </param>
     public FlowMap Fold(string? within)
     {
@@ -127,7 +126,7 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     }
 
     /// <summary>
-    /// Limits the number of boxes. Keeps those that fail first, then those with the greatest lags and rates.
+    /// Limits the number of boxes. Failing boxes have priority, then those with the greatest lags and rates.
     /// </summary>
     public FlowMap Cut(int max) => SelectBoxes(
     [
@@ -137,13 +136,13 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
             .Select(box => box.Id)
     ]);
 
-    /// <summary>The parts that no line connects, the worst first.</summary>
+    /// <summary>Returns the connected components, least healthy first.</summary>
     internal IEnumerable<FlowMap> GetConnectedParts()
     {
         var neighbours = Lines.Concat(Lines.Select(line => new FlowLine(line.To, line.From)))
             .ToLookup(line => line.From, line => line.To);
         var seen = new HashSet<string>();
-        // Rates change all the time, and would make the parts change places.
+        // Do not sort by rate. Rates change constantly, which would keep reordering the components.
         var worstFirst = this with
         {
             Boxes =
