@@ -34,7 +34,7 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
             return [];
         }
 
-        // Partitions that do not respond now have no producers to show.
+        // Partitions that fail to respond are simply omitted.
         var described = (await admin.DescribeProducersAsync(partitions, cancellation).ConfigureAwait(false)).Values;
         var writers = described.GroupBy(pair => pair.Key.Topic)
             .ToDictionary(
@@ -48,7 +48,7 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
                 group => new FlowProducer(
                     names.GetValueOrDefault(group.Key), group.Key, [.. group.Order(StringComparer.Ordinal)]));
         var otherProducers = writers.Where(topic => topic.Value.Count == 0)
-            .Select(topic => new FlowProducer(null, null, [topic.Key]));
+            .Select(topic => new FlowProducer(TransactionalId: null, Id: null, [topic.Key]));
         return [.. idempotentProducers, .. otherProducers];
     }
 

@@ -10,8 +10,8 @@ using Milena.Wire;
 
 namespace Milena.Operations.Flow;
 
-/// <summary>Everything that a flow is made of.</summary>
-/// <param name="Lags">Of the groups that have committed offsets.</param>
+/// <summary>The cluster state from which the data flow diagram is built.</summary>
+/// <param name="Lags">The lags of the groups that have committed offsets.</param>
 public sealed record FlowSnapshot(
     IReadOnlyList<TopicState> Topics,
     IReadOnlyDictionary<string, GroupLag> Lags,
@@ -20,8 +20,8 @@ public sealed record FlowSnapshot(
     SqlCatalog Sql)
 {
     /// <summary>
-    /// The producers of topics that no connector, query or mirror writes. In other topics, applications cannot be
-    /// distinguished from those.
+    /// The application producers. Covers only topics that no connector, query or mirror writes to, because their
+    /// producers cannot be distinguished from applications.
     /// </summary>
     public IReadOnlyList<FlowProducer> Producers { get; init; } = [];
 
@@ -87,7 +87,7 @@ public sealed record FlowSnapshot(
         return snapshot with { Producers = producers };
     }
 
-    /// <summary>The flow, without topics that nothing reads or writes as far as the cluster knows.</summary>
+    /// <summary>Builds the diagram. Topics without a known reader or writer are omitted.</summary>
     public FlowMap ToMap()
     {
         var boxes = new Dictionary<string, FlowBox>();

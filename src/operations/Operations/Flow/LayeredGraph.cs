@@ -21,7 +21,7 @@ internal sealed class LayeredGraph
             AddNode();
         }
 
-        var ways = new List<Way>();
+        var routes = new List<Way>();
         foreach (var ((line, from, _), (start, end)) in lines.Zip(forward))
         {
             var nodes = new List<int> { start };
@@ -38,10 +38,10 @@ internal sealed class LayeredGraph
                 _leftNeighbours[nodes[step + 1]].Add(nodes[step]);
             }
 
-            ways.Add(new Way(line, nodes, IsReversed: from != start));
+            routes.Add(new Way(line, nodes, IsReversed: from != start));
         }
 
-        Ways = ways;
+        Ways = routes;
         _nodesByColumn =
         [
             .. Enumerable.Range(0, _columnByNode.Max() + 1)
@@ -51,8 +51,9 @@ internal sealed class LayeredGraph
         ];
     }
 
-    /// <param name="Nodes">From left to right.</param>
-    /// <param name="IsReversed">Whether records go from right to left, in a circle.</param>
+    /// <summary>The route of a line through the columns.</summary>
+    /// <param name="Nodes">The nodes on the route, from left to right.</param>
+    /// <param name="IsReversed">Whether the line closes a cycle, so that records flow from right to left.</param>
     public sealed record Way(FlowLine Line, IReadOnlyList<int> Nodes, bool IsReversed);
 
     public IReadOnlyList<Way> Ways { get; }
@@ -97,9 +98,9 @@ internal sealed class LayeredGraph
         }
     }
 
-    /// <summary>Gives each node a height near those that it is connected to.</summary>
-    /// <param name="capacityOf">How much of a column a node takes.</param>
-    /// <returns>The middle of each node; the first one of a column may be at the upper edge.</returns>
+    /// <summary>Positions each node vertically, close to its neighbours.</summary>
+    /// <param name="capacityOf">Returns the height that a node occupies in its column.</param>
+    /// <returns>The vertical center of each node, measured from the top of the graph.</returns>
     public double[] Place(int sweeps, Func<int, double> capacityOf)
     {
         var middles = new double[_columnByNode.Count];
@@ -147,20 +148,22 @@ internal sealed class LayeredGraph
     /// would overlap move together.
     /// </summary>
     private static void PlaceColumn(
-        List<int> column, List<double> targets, Func<int, double> capacityOf, double[] middles)
+        List<int> column, List<double> targets, Func<int, double> heightOf, double[] middles)
     {
+        // A block is a run of tightly stacked nodes. Sum / Count is the average shift that its nodes want from their
+        // stacked offsets. If a block wants a larger shift than the next one, they would overlap, so they are merged.
         var offsets = new double[column.Count];
         var offset = 0.0;
         var blocks = new List<(double Sum, int Count)>();
-        for (var at = 0; at < column.Count; at++)
+        for (var row = 0; row < column.Count; row++)
         {
-            if (at > 0)
+            if (row > 0)
             {
-                offset += (capacityOf(column[at - 1]) + capacityOf(column[at])) / 2;
+                offset += (heightOf(column[row - 1]) + heightOf(column[row])) / 2;
             }
 
-            offsets[at] = offset;
-            blocks.Add((targets[at] - offsets[at], 1));
+            offsets[row] = offset;
+            blocks.Add((targets[row] - offsets[row], 1));
             while (blocks is [.., var before, var last] && before.Sum / before.Count > last.Sum / last.Count)
             {
                 blocks.RemoveRange(blocks.Count - 2, 2);
@@ -194,20 +197,20 @@ internal sealed class LayeredGraph
         for (var column = 0; column + 1 < Columns; column++)
         {
             // Two lines cross if their ends are in the opposite order to their starts.
-            var places = GetRowsByNode(column + 1);
+            var rows = GetRowsByNode(column + 1);
             var ends = _nodesByColumn[column].SelectMany(
-                node => _rightNeighbours[node].Select(other => places[other]).Order()).ToList();
-            var counts = new int[places.Count + 1];
-            for (var at = 0; at < ends.Count; at++)
+                node => _rightNeighbours[node].Select(other => rows[other]).Order()).ToList();
+            var counts = new int[rows.Count + 1];
+            for (var lineIndex = 0; lineIndex < ends.Count; lineIndex++)
             {
                 // A Fenwick tree counts the earlier lines that end further down.
-                crossings += at;
-                for (var place = ends[at] + 1; place > 0; place -= place & -place)
+                crossings += lineIndex;
+                for (var place = ends[lineIndex] + 1; place > 0; place -= place & -place)
                 {
                     crossings -= counts[place];
                 }
 
-                for (var place = ends[at] + 1; place < counts.Length; place += place & -place)
+                for (var place = ends[lineIndex] + 1; place < counts.Length; place += place & -place)
                 {
                     counts[place]++;
                 }
@@ -225,7 +228,7 @@ internal sealed class LayeredGraph
         var nodesWithInput = lines.Select(line => line.To).ToHashSet();
         var state = new byte[count];
         var reversed = new HashSet<int>();
-        const byte open = 1, done = 2;
+        const byte onPath = 1, done = 2;
         foreach (var start in Enumerable.Range(0, count).OrderBy(nodesWithInput.Contains))
         {
             if (state[start] == done)
@@ -245,7 +248,7 @@ internal sealed class LayeredGraph
                 }
 
                 var to = lines[top.Lines.Current].To;
-                if (state[to] == open)
+                if (state[to] == onPath)
                 {
                     reversed.Add(top.Lines.Current);
                 }
@@ -257,7 +260,7 @@ internal sealed class LayeredGraph
 
             void Enter(int node)
             {
-                state[node] = open;
+                state[node] = onPath;
                 path.Push((node, outgoingLines[node].GetEnumerator()));
             }
         }
@@ -279,8 +282,8 @@ internal sealed class LayeredGraph
             pendingInputs[to]++;
         }
 
-        bool[] isFirst = [.. pendingInputs.Select(before => before == 0)];
-        var ready = new Queue<int>(Enumerable.Range(0, count).Where(node => isFirst[node]));
+        bool[] isRoot = [.. pendingInputs.Select(inputCount => inputCount == 0)];
+        var ready = new Queue<int>(Enumerable.Range(0, count).Where(node => isRoot[node]));
         while (ready.TryDequeue(out var node))
         {
             foreach (var to in successors[node])
@@ -296,7 +299,7 @@ internal sealed class LayeredGraph
 
         for (var node = 0; node < count; node++)
         {
-            if (isFirst[node] && successors[node].Any())
+            if (isRoot[node] && successors[node].Any())
             {
                 columns[node] = successors[node].Min(to => columns[to]) - 1;
             }

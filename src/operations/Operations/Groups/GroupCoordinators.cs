@@ -5,15 +5,15 @@ using Milena.Operations.Diagnostics;
 namespace Milena.Operations.Groups;
 
 /// <summary>
-/// Which groups have no coordinator. No broker lists such a group, and a request for it lasts until its timeout.
+/// Detects groups without a coordinator. No broker lists such a group, and requests for it hang until they time out.
 /// </summary>
-/// <param name="partitions">Those of the offsets topic; empty if the client may not see it.</param>
+/// <param name="partitions">The partitions of the offsets topic; empty if the client may not see that topic.</param>
 internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> partitions, bool lacksQuorum)
 {
     private const string NoLeader = $"a partition of {TopicNames.ConsumerOffsets} has no leader.";
     private const string NoQuorum = "the metadata quorum has no leader.";
 
-    /// <summary>For requests that may go to a dead broker.</summary>
+    /// <summary>The timeout for requests that may be routed to a failed broker.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="GroupPage.Problem"/>
@@ -34,7 +34,7 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
     public static async Task<GroupCoordinators> ReadAsync(AdminClient admin, CancellationToken cancellation)
     {
         var isCutOff = await new HealthReader(admin).LacksQuorumAsync(cancellation).ConfigureAwait(false);
-        // Listed first, because brokers record a denial for a topic that is asked for by its name.
+        // Check that the topic is listed before describing it, because brokers log a denied request by name.
         var visible = (await admin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false))
             .Select(topic => topic.Name)
             .Where(name => name == TopicNames.ConsumerOffsets);
@@ -42,15 +42,16 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
         return new([.. described.Values.Values.SelectMany(topic => topic.Partitions)], isCutOff);
     }
 
-    /// <summary>A broker without a quorum may report on groups that it no longer coordinates.</summary>
+    /// <summary>Returns "Unknown" without a quorum, since the reporting broker may no longer be the coordinator.</summary>
     public string StateOf(string reported) => lacksQuorum ? "Unknown" : reported;
 
     /// <summary>
-    /// Sends requests even without a quorum or coordinator, because the brokers may be alive, or an election may end.
+    /// Sends a request. If the quorum or coordinator is missing, it still tries with a short timeout, because the
+    /// brokers may be alive or an election may finish.
     /// </summary>
     /// <param name="group">Null for a list of groups.</param>
     /// <exception cref="ClientException">
-    /// One of them is missing, and no response has come within <see cref="Timeout"/>.
+    /// The quorum or coordinator is missing, and no response arrived within <see cref="Timeout"/>.
     /// </exception>
     public async Task<T> RequestAsync<T>(
         string? group, Func<CancellationToken, Task<T>> request, CancellationToken cancellation)
@@ -62,7 +63,7 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
         }
 
         var response = await ResponseTimeout.OrNullAsync<T>(
-            async within => await request(within).ConfigureAwait(false), Timeout, cancellation)
+            async deadline => await request(deadline).ConfigureAwait(false), Timeout, cancellation)
             .ConfigureAwait(false);
         var subject = group is null ? "consumer groups" : $"the group '{group}'";
         var cause = lacksQuorum ? NoQuorum : NoLeader;

@@ -11,7 +11,7 @@ namespace Milena.Operations.Groups;
 public sealed record GroupPartition(
     TopicPartition Partition, PartitionLag? Lag, IReadOnlyList<MemberDescription> Members);
 
-/// <summary>A group with all its partitions, by topic and number.</summary>
+/// <summary>A group with all its partitions, sorted by topic and partition number.</summary>
 public sealed record GroupDetails(GroupDescription Group, GroupLag Lag, IReadOnlyList<GroupPartition> Partitions);
 
 /// <summary>Describes one group in full.</summary>
@@ -26,7 +26,7 @@ public static class GroupInspection
         {
             var coordinators = await GroupCoordinators.ReadAsync(client.Admin, cancellation).ConfigureAwait(false);
             var details = await coordinators.RequestAsync(
-                group, within => client.ReadGroupAsync(group, withTimes, within), cancellation)
+                group, deadline => client.ReadGroupAsync(group, withTimes, deadline), cancellation)
                 .ConfigureAwait(false);
             return details with { Group = details.Group with { State = coordinators.StateOf(details.Group.State) } };
         }

@@ -19,7 +19,7 @@ public sealed record PartitionLag(
 }
 
 /// <summary>How far a group is behind.</summary>
-/// <param name="Partitions">All that the group has committed offsets for, by topic and number.</param>
+/// <param name="Partitions">The partitions with committed offsets, sorted by topic and partition number.</param>
 public sealed record GroupLag(string Group, IReadOnlyList<PartitionLag> Partitions)
 {
     /// <summary>
@@ -28,8 +28,8 @@ public sealed record GroupLag(string Group, IReadOnlyList<PartitionLag> Partitio
     public long Records { get; } = Partitions.Sum(partition => partition.Records ?? 0);
 
     /// <summary>
-    /// The lag to show. Null if the group has committed no offset, or seems to have read all while an end offset is
-    /// unknown.
+    /// The lag to display. Null if the group has no committed offsets, or if a lag of zero is unreliable because an end
+    /// offset is unknown.
     /// </summary>
     public long? KnownRecords
     {

@@ -44,8 +44,8 @@ public static class GroupLags
         }
 
         /// <summary>
-        /// The groups of the cluster with the most unread records, the greatest lag first, and with times. Groups that
-        /// have read everything are left out.
+        /// Returns the groups with the greatest lag in descending order, including their time lags. Groups without lag
+        /// are omitted.
         /// </summary>
         public async Task<IReadOnlyList<GroupLag>> GreatestLagsAsync(
             int count, CancellationToken cancellation = default)

@@ -35,7 +35,7 @@ public static class GroupOffsets
         }
 
         /// <summary>Deletes a group's offsets for a topic.</summary>
-        /// <exception cref="ClientException">Its members read the topic, or the group does not exist.</exception>
+        /// <exception cref="ClientException">The group is consuming the topic, or does not exist.</exception>
         public async Task ForgetTopicAsync(
             GroupDescription group, string topic, CancellationToken cancellation = default)
         {

@@ -13,7 +13,7 @@ public enum GroupOrder
     Lag,
 }
 
-/// <summary>Which groups a page of a list shows.</summary>
+/// <summary>The filter, sort order and paging of a group list.</summary>
 public sealed record GroupQuery
 {
     /// <summary>A substring of the group id; case is ignored.</summary>
@@ -22,7 +22,7 @@ public sealed record GroupQuery
     /// <summary>What the group id begins with; null for all.</summary>
     public string? Prefix { get; init; }
 
-    /// <summary>As brokers name it, such as Stable or Empty; null for all.</summary>
+    /// <summary>The group state to match, such as Stable or Empty; null for all.</summary>
     public string? State { get; init; }
 
     /// <summary>classic, consumer, share or streams; null for all.</summary>
@@ -48,11 +48,12 @@ public sealed record GroupSummary(GroupListing Group, int? Members, GroupLag? La
 public sealed record GroupPage(IReadOnlyList<GroupSummary> Groups, int Total)
 {
     /// <summary>
-    /// The groups of all pages, states and prefixes, without their members. They have lags if the query sorts by lag.
+    /// The groups before paging and before the state and prefix filters. Member counts are omitted, and lags are
+    /// included only if the query sorts by lag.
     /// </summary>
     public IReadOnlyList<GroupSummary> All { get; init; } = [];
 
-    /// <summary>Says that groups may be missing, or their states are unknown; null if nothing shows that.</summary>
+    /// <summary>A warning if groups may be missing or their states are unknown; otherwise null.</summary>
     public string? Problem { get; init; }
 }
 
@@ -70,7 +71,7 @@ public static class GroupSearch
         {
             var coordinators = await GroupCoordinators.ReadAsync(client.Admin, cancellation).ConfigureAwait(false);
             return await coordinators.RequestAsync(
-                group: null, within => client.ReadPageAsync(query, coordinators, within), cancellation)
+                group: null, deadline => client.ReadPageAsync(query, coordinators, deadline), cancellation)
                 .ConfigureAwait(false);
         }
 
@@ -108,7 +109,7 @@ public static class GroupSearch
                 group, descriptions.GetValueOrDefault(group.Id)?.Members.Count, pageLags.GetValueOrDefault(group.Id)));
             return new GroupPage(summaries, found.Count)
             {
-                All = candidates.ConvertAll(group => new GroupSummary(group, null, lags?.GetValueOrDefault(group.Id))),
+                All = candidates.ConvertAll(group => new GroupSummary(group, Members: null, lags?.GetValueOrDefault(group.Id))),
                 Problem = coordinators.Problem,
             };
         }

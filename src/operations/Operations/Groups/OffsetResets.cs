@@ -24,7 +24,7 @@ public static class OffsetResets
             var offsetsByGroup = await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false);
             var committed = offsetsByGroup.GetValueOrDefault(group);
 
-            // If the offsets could not be read, ask again with the call that throws the reason.
+            // The bulk call hides errors. If it omitted the group, retry with the single-group call, which throws.
             committed ??= await client.Admin.ListGroupOffsetsAsync(group, cancellation).ConfigureAwait(false);
             var partitions = scopes is null
                 ? [.. committed.Keys]

@@ -26,16 +26,16 @@ public readonly record struct ResetTarget
         _time = time;
     }
 
-    /// <summary>At the first record that is left.</summary>
+    /// <summary>Resets to the log start offset.</summary>
     public static ResetTarget Earliest { get; } = new(Kind.Earliest);
 
-    /// <summary>At the next record that is written.</summary>
+    /// <summary>Resets to the end offset.</summary>
     public static ResetTarget Latest { get; } = new(Kind.Latest);
 
-    /// <summary>At the committed offset, or at the next record written if there is none.</summary>
+    /// <summary>Keeps the committed offset, or uses the end offset if there is none.</summary>
     public static ResetTarget Current { get; } = new(Kind.Current);
 
-    /// <summary>At an offset, the same in all partitions.</summary>
+    /// <summary>Resets all partitions to the given offset.</summary>
     public static ResetTarget To(long offset)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
@@ -43,7 +43,7 @@ public readonly record struct ResetTarget
     }
 
     /// <summary>
-    /// At the first record with this timestamp or a later one, or at the next record written if there is none.
+    /// Resets to the first record at or after a timestamp, or to the end offset if there is no such record.
     /// </summary>
     public static ResetTarget At(DateTimeOffset time) => new(Kind.Time, time: time);
 
@@ -56,7 +56,7 @@ public readonly record struct ResetTarget
     internal OffsetSpec? Request => _kind == Kind.Time ? OffsetSpec.At(_time) : null;
 
     /// <param name="committed">The committed offset; null if there is none.</param>
-    /// <param name="result">What <see cref="Request"/> found.</param>
+    /// <param name="result">The offset returned for <see cref="Request"/>, if any.</param>
     /// <returns>Null for a shift without a committed offset.</returns>
     internal long? ResolveOffset(long? committed, long start, long end, long? result)
     {

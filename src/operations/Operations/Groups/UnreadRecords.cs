@@ -15,22 +15,22 @@ internal static class UnreadRecords
     /// </summary>
     private const int MaxPartitions = 256;
 
-    /// <summary>As <see cref="MaxPartitions"/>, for each of several groups.</summary>
+    /// <summary>The lower limit per group that applies when several groups are read together.</summary>
     private const int MaxPartitionsPerGroup = 8;
 
-    /// <summary>A page does not wait longer for a leader that does not respond.</summary>
+    /// <summary>Limits how long an unresponsive leader can delay the result.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(3);
 
     /// <summary>
-    /// How often to check whether the reader has reached the end: only transaction markers may be left, which it never
-    /// receives.
+    /// How often to check whether the consumer has reached the end. If only transaction markers remain, no record will
+    /// ever arrive.
     /// </summary>
     private static readonly TimeSpan EndCheckInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// Fetches about one batch of usual size per partition. Larger batches still arrive whole, one per response.
     /// </summary>
-    /// <remarks>Aborted records do not count: a group that skips them would seem late for ever.</remarks>
+    /// <remarks>Reads committed records only. Otherwise a group that skips aborted ones would always seem late.</remarks>
     private static readonly ConsumerOptions SmallFetchOptions = new()
     {
         MaxPartitionBytes = 32 << 10,
@@ -135,6 +135,7 @@ internal static class UnreadRecords
         }
     }
 
+    /// <summary>A group's committed offset in a partition, with the partition's end offset.</summary>
     private readonly record struct Place(TopicPartition Partition, long Offset, long End);
 
     /// <summary>Skips deserializing keys and values, which may be large.</summary>

@@ -3,14 +3,14 @@ namespace Milena.Operations.Lists;
 /// <summary>Groups long lists by the words that their names begin with.</summary>
 public static class Prefixes
 {
-    /// <summary>What stands between the words of a name.</summary>
+    /// <summary>The characters that separate the words of a name.</summary>
     private const string Separators = ".-_:/ ";
 
     /// <summary>
     /// The next longer prefix of a name, with its separator: <c>shop.eu.</c> for <c>shop.eu.orders</c> within
     /// <c>shop.</c>.
     /// </summary>
-    /// <param name="within">The prefix that is open. It is ignored for a name that does not begin with it.</param>
+    /// <param name="within">The currently expanded prefix. Ignored if the name does not begin with it.</param>
     /// <returns>Null if only one word is left.</returns>
     public static string? Of(string name, string? within = null)
     {
@@ -30,7 +30,7 @@ public static class Prefixes
     public static bool Has(string name, string? prefix) => name.StartsWith(prefix ?? "", StringComparison.Ordinal);
 
     /// <summary>
-    /// The longest prefix that all names share, and at least <paramref name="within"/>. It tells none of them apart.
+    /// Extends <paramref name="within"/> word by word to the longest prefix that all names share.
     /// </summary>
     public static string? Shared(IReadOnlyCollection<string> names, string? within)
     {

@@ -4,10 +4,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors;
 
-/// <summary>How a mirror or one of its topics fares. The worst comes last.</summary>
+/// <summary>The health of a mirror or mirrored topic, ordered from best to worst.</summary>
 public enum MirrorHealth
 {
-    /// <summary>It had all records of the source within the last seconds.</summary>
+    /// <summary>In sync: caught up with the source within the last few seconds.</summary>
     InStep,
     Switched,
     Returning,
@@ -16,7 +16,7 @@ public enum MirrorHealth
     Paused,
 
     /// <summary>
-    /// A broker does not report or has not heard of the source for a while, or the mirror has no topic.
+    /// A broker is not reporting or has had no recent response from the source, or the mirror has no topics.
     /// </summary>
     Unknown,
 
@@ -24,11 +24,11 @@ public enum MirrorHealth
     Failing,
 }
 
-/// <param name="RecordsBehind">Counted by offsets. Null if it is not known, or the topic does not follow.</param>
+/// <param name="RecordsBehind">The lag in offsets; null if unknown, or if the topic does not follow the source.</param>
 /// <param name="TimeBehind">
-/// Since the topic last had all records of the source. Null if it is not known, or the topic does not follow.
+/// The time since the topic was last caught up; null if unknown, or if the topic does not follow the source.
 /// </param>
-/// <param name="Problem">What people should know, in sentences.</param>
+/// <param name="Problem">A message for the operator, if any.</param>
 public sealed record MirrorTopicStatus(
     string Name,
     MirrorState State,
@@ -38,7 +38,7 @@ public sealed record MirrorTopicStatus(
     string? Problem,
     MirrorTopic Description)
 {
-    /// <summary>An older response of the source says nothing about the present.</summary>
+    /// <summary>The age after which the source's last response is too stale to compute a lag from.</summary>
     private static readonly TimeSpan MaxResponseAge = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan MaxInSyncLag = TimeSpan.FromSeconds(5);
@@ -131,8 +131,8 @@ public sealed record MirrorTopicStatus(
 }
 
 /// <summary>The health of a mirror. An unknown or stale state never counts as in sync.</summary>
-/// <param name="Source">The addresses of its source.</param>
-/// <param name="Summary">The result and its reason, in sentences.</param>
+/// <param name="Source">The bootstrap servers of the source cluster.</param>
+/// <param name="Summary">A message that explains the health.</param>
 public sealed record MirrorStatus(
     string Name,
     string Source,
@@ -142,7 +142,7 @@ public sealed record MirrorStatus(
     IReadOnlyList<MirrorRound> Rounds,
     MirrorDescription Description)
 {
-    /// <summary>A copier whose last round is older is stuck.</summary>
+    /// <summary>A copier counts as stuck if its last successful pass (round) is older than this.</summary>
     private static readonly TimeSpan MaxRoundAge = TimeSpan.FromMinutes(5);
 
     public static MirrorStatus Of(MirrorDescription mirror)
@@ -171,11 +171,11 @@ public sealed record MirrorStatus(
             mirror.Rounds, mirror);
     }
 
-    /// <summary>A result as people read it: "in step".</summary>
+    /// <summary>Returns the display text of a health state, such as "in step".</summary>
     public static string WordsOf(MirrorHealth health) =>
         health == MirrorHealth.InStep ? "in step" : health.ToString().ToLowerInvariant();
 
-    /// <summary>A broker without a quorum may report on partitions that it no longer leads.</summary>
+    /// <summary>Marks the status as unknown, because without a quorum a former leader may still be reporting.</summary>
     internal MirrorStatus WithoutQuorum()
     {
         var status = this with { Topics = [.. Topics.Select(MarkUnknownUnlessFailing)] };
