@@ -6,12 +6,12 @@ using Milena.Wire;
 namespace Milena.Operations.Mirrors;
 
 /// <summary>
-/// Mirrors for places that show them beside other things, and that must work on any cluster: checks, metrics, the flow.
+/// Reads mirror states for health checks, metrics and the flow diagram, which must also work without mirror support.
 /// </summary>
 public static class MirrorSurvey
 {
     /// <returns>
-    /// No mirrors and no problem where the brokers do not have mirrors, or do not show them to this client.
+    /// An empty listing without an error if the brokers do not support mirrors, or the client is not authorized.
     /// </returns>
     public static async Task<Listing<MirrorStatus>> SurveyMirrorsAsync(
         this AdminClient admin, TimeSpan timeout, CancellationToken cancellation = default)
@@ -20,7 +20,7 @@ public static class MirrorSurvey
         deadline.CancelAfter(timeout);
         try
         {
-            return new(await admin.MirrorStatusAsync(null, deadline.Token).ConfigureAwait(false));
+            return new(await admin.MirrorStatusAsync(name: null, deadline.Token).ConfigureAwait(false));
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed)
         {
@@ -44,8 +44,7 @@ public static class MirrorSurvey
         topic.State is MirrorState.Switched or MirrorState.Returning;
 
     /// <summary>
-    /// The time since the topic last had all records of its source, also while the source is away; null if it is not
-    /// known.
+    /// The time since the topic was last caught up, even while the source is unreachable; null if unknown.
     /// </summary>
     public static TimeSpan? SinceInStep(this MirrorTopicStatus topic)
     {

@@ -1,7 +1,7 @@
 namespace Milena.Operations.Mirrors;
 
 /// <summary>
-/// The kinds of rounds whose warnings mean that records do not arrive. Copiers report under these names.
+/// The status names of the topic copier and the failback copier. A warning from either means that records are not copied.
 /// </summary>
 public static class RoundKinds
 {

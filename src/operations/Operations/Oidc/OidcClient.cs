@@ -4,13 +4,13 @@ using Milena.Platform;
 namespace Milena.Operations.Oidc;
 
 /// <summary>
-/// The requests of a registered client to an OpenID Connect provider. Thread-safe. Failures are
+/// A client for an OpenID Connect provider. Thread-safe. Failures are thrown as
 /// <see cref="OidcException"/>s.
 /// </summary>
 /// <param name="secret">Null for a public client.</param>
 public sealed class OidcClient(string issuer, string clientId, string? secret)
 {
-    /// <summary>A redirect would repeat the secrets of a request at another address.</summary>
+    /// <summary>Does not follow redirects, which would send a request's secrets to another address.</summary>
     private static readonly HttpClient Http = HttpClientFactory.CreateClient(
         new HttpHandlerOptions { FollowsRedirects = false, KeepsCookies = false },
         new HttpClientOptions { Timeout = ResponseTimeout.FromSeconds(10), MaxResponseBytes = 1 << 20 });
@@ -23,7 +23,8 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
         && parsed is { Scheme: "https" } or { Scheme: "http", IsLoopback: true };
 
     /// <summary>
-    /// Google rejects <c>offline_access</c>, while Entra ID and Okta give no refresh token without it.
+    /// Returns the standard scopes that the provider advertises. A fixed list would not work: Google rejects
+    /// <c>offline_access</c>, while Entra ID and Okta issue no refresh token without it.
     /// </summary>
     public static string DefaultScopes(OidcResponse discovery)
     {
@@ -58,7 +59,7 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
             .ToString();
 
     /// <remarks>
-    /// It cannot be cancelled: the provider may replace the refresh token, and only the response has the new one.
+    /// The request is not cancellable, because the provider may rotate the refresh token and the new one would be lost.
     /// </remarks>
     public Task<OidcResponse> RefreshAsync(string refreshToken) =>
         PostAsync(
@@ -92,7 +93,7 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
         return await SendAsync(await GetRequiredEndpointAsync(endpoint, cancellation), authenticated, cancellation);
     }
 
-    /// <summary>An OAuth error as sentences, with its usual cause.</summary>
+    /// <summary>Builds a message for an OAuth error, with a hint about its usual cause.</summary>
     public string Explain(string error, string? description)
     {
         var advice = error switch
@@ -107,7 +108,7 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
     }
 
     /// <summary>
-    /// A text without the client's secret and the given ones. Providers quote requests in their errors.
+    /// Redacts the client secret and the given secrets from a text, because providers quote requests in their errors.
     /// </summary>
     public string Hide(string text, params string?[] secrets)
     {

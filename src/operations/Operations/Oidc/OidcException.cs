@@ -6,8 +6,8 @@ namespace Milena.Operations.Oidc;
 public sealed class OidcException(string message, string? error = null) : Exception(message)
 {
     /// <summary>
-    /// OAuth's code for a rejection, such as <c>invalid_grant</c>; null if the provider has not decided, so a retry may
-    /// succeed.
+    /// The OAuth error code, such as <c>invalid_grant</c>. Null if the request was not definitively rejected, so that a
+    /// retry may succeed.
     /// </summary>
     public string? Error => error;
 }

@@ -14,7 +14,7 @@ public sealed class OidcResponse
     public string? this[string name] =>
         _json.TryGetProperty(name, out var value) && value.ToString() is { Length: > 0 } text ? text : null;
 
-    /// <returns>Null if the bytes are no JSON object.</returns>
+    /// <returns>Null if the bytes are not a JSON object.</returns>
     public static OidcResponse? Parse(byte[] json)
     {
         try
@@ -31,10 +31,11 @@ public sealed class OidcResponse
     public string Required(string name) =>
         this[name] ?? throw new OidcException($"The identity provider's response has no {name}.");
 
-    /// <summary>Also reads a number that is sent as a string.</summary>
+    /// <summary>Reads a duration in seconds, given as a JSON number or string.</summary>
     public TimeSpan? Seconds(string name) =>
         uint.TryParse(this[name], CultureInfo.InvariantCulture, out var seconds) ? TimeSpan.FromSeconds(seconds) : null;
 
+    /// <summary>Whether the array property <paramref name="name"/> contains <paramref name="member"/>.</summary>
     public bool Lists(string name, string member) =>
         _json.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array
             && list.EnumerateArray().Any(item => item.ToString() == member);

@@ -25,27 +25,27 @@ public static class ReassignmentPlan
                 $"{brokers.Count} brokers cannot hold {max} replicas of each partition.", nameof(brokers));
         }
 
-        // No broker keeps more than its share, so that new brokers get theirs.
-        var share = brokers.Count == 0
+        // Each broker keeps at most the average number of replicas (rounded up), so that new brokers receive some.
+        var maxReplicasPerBroker = brokers.Count == 0
             ? 0
             : (partitions.Values.Sum(GetReplicationFactor) + brokers.Count - 1) / brokers.Count;
         var replicaCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
         var leaderCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
-        var kept = new Dictionary<TopicPartition, List<int>>();
+        var retainedReplicas = new Dictionary<TopicPartition, List<int>>();
         foreach (var (partition, current) in SortPartitions(partitions))
         {
-            kept[partition] =
+            retainedReplicas[partition] =
             [
-                .. current.Where(broker => replicaCounts.TryGetValue(broker, out var count) && count < share)
+                .. current.Where(broker => replicaCounts.TryGetValue(broker, out var count) && count < maxReplicasPerBroker)
                     .Take(GetReplicationFactor(current)),
             ];
-            kept[partition].ForEach(broker => replicaCounts[broker]++);
+            retainedReplicas[partition].ForEach(broker => replicaCounts[broker]++);
         }
 
         var plan = new Dictionary<TopicPartition, IReadOnlyList<int>>();
         foreach (var (partition, current) in SortPartitions(partitions))
         {
-            var chosen = kept[partition];
+            var chosen = retainedReplicas[partition];
             while (chosen.Count < GetReplicationFactor(current))
             {
                 var racks = chosen.Select(broker => brokers[broker]).ToHashSet();

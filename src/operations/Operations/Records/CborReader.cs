@@ -16,7 +16,7 @@ internal static class CborReader
     /// </returns>
     public static string? ToJson(byte[] data, bool anyValue)
     {
-        // The highest three bits are 4 for an array, and 5 for a map.
+        // The top three bits hold the CBOR major type: 4 is an array, and 5 is a map.
         if (!anyValue && data is not [>= 0x80 and < 0xc0, ..])
         {
             return null;
@@ -31,7 +31,7 @@ internal static class CborReader
         }
         catch (Exception e) when (e is CborContentException or InvalidOperationException)
         {
-            // The library takes the reserved bytes 0xfc to 0xfe for simple values, and then throws the second kind.
+            // The library treats the reserved bytes 0xfc to 0xfe as simple values and throws InvalidOperationException.
             return null;
         }
 

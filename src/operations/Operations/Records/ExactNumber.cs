@@ -4,7 +4,7 @@ using System.Numerics;
 namespace Milena.Operations.Records;
 
 /// <summary>
-/// A decimal number with all its digits: <paramref name="Unscaled"/> divided by 10 to the power of
+/// An arbitrary-precision decimal: <paramref name="Unscaled"/> divided by 10 to the power of
 /// <paramref name="Scale"/>.
 /// </summary>
 /// <remarks>
@@ -15,17 +15,17 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
     /// <summary>Limits the work that a record or a condition can cause.</summary>
     private const int MaxDigits = 2000;
 
-    /// <summary>The places that a quotient has beyond those of its dividend.</summary>
+    /// <summary>The number of extra decimal places computed for a quotient, beyond those of the dividend.</summary>
     private const int QuotientPlaces = 40;
 
-    /// <returns>Null if the number is too long to work with.</returns>
+    /// <returns>Null if the scale or the size exceeds the limit. The size check allows 4 bits per digit.</returns>
     public static ExactNumber? Of(BigInteger unscaled, long scale) =>
         Math.Abs(scale) <= MaxDigits && unscaled.GetBitLength() <= 4 * MaxDigits
             ? new ExactNumber(unscaled, (int)scale)
             : null;
 
     /// <summary>Reads a number as JSON and SQL write it.</summary>
-    /// <returns>Null if the text is no number, or too long.</returns>
+    /// <returns>Null if the text is not a number, or is too long.</returns>
     public static ExactNumber? Parse(ReadOnlySpan<char> text)
     {
         var exponent = 0;
@@ -63,7 +63,7 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
         return Of(unscaled, (long)places.Length - exponent);
     }
 
-    /// <returns>The sign of the order.</returns>
+    /// <returns>A negative number, zero or a positive number, as for <c>CompareTo</c>.</returns>
     public int Compare(ExactNumber other)
     {
         var scale = Math.Max(Scale, other.Scale);
@@ -116,17 +116,17 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
         return Of(quotient, scale);
     }
 
-    /// <summary>The unscaled value at a scale that is not below the number's own.</summary>
+    /// <summary>Returns the unscaled value at an equal or higher scale.</summary>
     private BigInteger Rescale(int scale) => scale == Scale ? Unscaled : Unscaled * BigInteger.Pow(10, scale - Scale);
 
-    /// <param name="step">
-    /// Gets the fraction and the unscaled value of 1, and returns what is added to the whole part.
+    /// <param name="getAdjustment">
+    /// Takes the unscaled fraction and the unscaled value of 1, and returns the adjustment to the integer part.
     /// </param>
-    private ExactNumber RoundToInteger(Func<BigInteger, BigInteger, int> step)
+    private ExactNumber RoundToInteger(Func<BigInteger, BigInteger, int> getAdjustment)
     {
         var scale = Math.Max(0, Scale);
         var unit = BigInteger.Pow(10, scale);
         var (whole, fraction) = BigInteger.DivRem(Rescale(scale), unit);
-        return new ExactNumber(whole + step(fraction, unit));
+        return new ExactNumber(whole + getAdjustment(fraction, unit));
     }
 }

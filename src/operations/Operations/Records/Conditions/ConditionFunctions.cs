@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Milena.Operations.Records.Conditions;
 
-/// <summary>The functions of conditions, by the names that ksqlDB and other databases give them.</summary>
+/// <summary>The functions available in record conditions, named as in ksqlDB and other databases.</summary>
 internal static class ConditionFunctions
 {
     /// <summary>Each function's names, its least and greatest number of arguments, and its implementation.</summary>
@@ -25,7 +25,7 @@ internal static class ConditionFunctions
         (["NOW", "UNIX_TIMESTAMP"], 0, 0, _ => ConditionValue.Of(DateTimeOffset.UtcNow)),
     ];
 
-    /// <exception cref="FormatException">There is no such function, or not with so many arguments.</exception>
+    /// <exception cref="FormatException">The function is unknown, or the argument count is wrong.</exception>
     public static Expression Call(string name, IReadOnlyList<Expression> arguments)
     {
         var found = All.FirstOrDefault(entry => entry.Names.Contains(name, StringComparer.OrdinalIgnoreCase));
@@ -79,7 +79,7 @@ internal static class ConditionFunctions
         IReadOnlyList<ConditionValue?> values, Func<ExactNumber, ExactNumber> change) =>
         values[0]?.AsNumber() is { } number ? ConditionValue.Of(change(number)) : null;
 
-    /// <summary>Counts from 1, and from the end where the number is negative.</summary>
+    /// <summary>SQL's SUBSTRING. The position is 1-based, and a negative position counts from the end.</summary>
     private static ConditionValue? Substring(IReadOnlyList<ConditionValue?> values)
     {
         if (values[0]?.Text is not { } text || values[1]?.AsNumber()?.Floor().Unscaled is not { } first)
@@ -98,7 +98,7 @@ internal static class ConditionFunctions
         return ConditionValue.Of(text.Substring(start, (int)BigInteger.Clamp(length.Value, 0, text.Length - start)));
     }
 
-    /// <returns>Null where the value is no array.</returns>
+    /// <returns>Null if the value is not a JSON array.</returns>
     private static List<ConditionValue?>? ParseArray(ConditionValue? value)
     {
         if (value?.Text is not ['[', ..] text)

@@ -5,8 +5,8 @@ using Milena.Client;
 namespace Milena.Operations.Records.Conditions;
 
 /// <summary>
-/// What the parts of a condition that are joined by AND say about where its records lie, so that a search can read
-/// less.
+/// Derives partition, key, offset and time bounds from the top-level AND terms of a condition, so that a search can
+/// skip records that cannot match.
 /// </summary>
 /// <remarks>The limits may be wider than the condition, because each record that is read is still checked.</remarks>
 internal sealed class ConditionLimits
@@ -49,11 +49,11 @@ internal sealed class ConditionLimits
     /// <summary>The first offset, and the offset after the last.</summary>
     public (long From, long To) Offsets => _offsets;
 
-    /// <summary>No record is older; null for any time.</summary>
+    /// <summary>The inclusive lower bound for timestamps; null if there is none.</summary>
     public DateTimeOffset? Since =>
         _times.From > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(_times.From, MaxTimestampMs)) : null;
 
-    /// <summary>All records are older; null for any time.</summary>
+    /// <summary>The exclusive upper bound for timestamps; null if there is none.</summary>
     public DateTimeOffset? Before =>
         _times.To <= MaxTimestampMs ? DateTimeOffset.FromUnixTimeMilliseconds(_times.To) : null;
 
@@ -64,16 +64,16 @@ internal sealed class ConditionLimits
     }
 
     /// <summary>
-    /// Whether a common producer would write the wanted keys to this partition today. True if the condition names no
-    /// keys.
+    /// Whether a default partitioner maps one of the searched keys to this partition, given the current partition
+    /// count. True if the condition names no keys.
     /// </summary>
     public bool IsLikely(int partition, int partitions) =>
         _keys?.Exists(key => CommonPartitioners.Any(choose => choose("", key, hasKey: true, partitions) == partition))
         ?? true;
 
     /// <summary>
-    /// A literal, or a time such as <c>now() - 60000</c>. That one only grows during a search, so it stays a valid
-    /// lower limit.
+    /// Evaluates a literal, or a relative time such as <c>now() - 60000</c>; returns null for other expressions. A
+    /// relative time only increases during a search, so its initial value remains a valid lower bound.
     /// </summary>
     private static ConditionValue? EvaluateConstant(Expression expression)
     {

@@ -77,7 +77,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
     private Expression ReadComparison()
     {
-        var left = ReadSum(isRight: false);
+        var left = ReadSum(isRightOperand: false);
         if (TryReadKeyword("is"))
         {
             var isNot = TryReadKeyword("not");
@@ -92,12 +92,12 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var isWanted = !TryReadKeyword("not");
         if (TryReadKeyword("contains"))
         {
-            return new Contains(left, ReadSum(isRight: true), isWanted);
+            return new Contains(left, ReadSum(isRightOperand: true), isWanted);
         }
 
         if (TryReadKeyword("like"))
         {
-            return new Like(left, ReadSum(isRight: true), isWanted);
+            return new Like(left, ReadSum(isRightOperand: true), isWanted);
         }
 
         if (TryReadKeyword("in"))
@@ -112,14 +112,14 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
         if (TryReadKeyword("between"))
         {
-            var low = ReadSum(isRight: true);
+            var low = ReadSum(isRightOperand: true);
             if (!TryReadKeyword("and"))
             {
                 throw CreateSyntaxError("'and'");
             }
 
-            var both = new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRight: true)));
-            return isWanted ? both : new And(new Not(new IsNull(left)), new Not(both));
+            var inRange = new And(new Comparison(left, ">=", low), new Comparison(left, "<=", ReadSum(isRightOperand: true)));
+            return isWanted ? inRange : new And(new Not(new IsNull(left)), new Not(inRange));
         }
 
         if (!isWanted)
@@ -131,28 +131,28 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         {
             if (TryReadSymbol(sign))
             {
-                return new Comparison(left, meaning, ReadSum(isRight: true));
+                return new Comparison(left, meaning, ReadSum(isRightOperand: true));
             }
         }
 
         return left;
     }
 
-    /// <param name="isRight">
+    /// <param name="isRightOperand">
     /// Whether this is the right side of a comparison. There, double quotes enclose a string; elsewhere, a name.
     /// </param>
-    private Expression ReadSum(bool isRight)
+    private Expression ReadSum(bool isRightOperand)
     {
-        var left = ReadProduct(isRight);
+        var left = ReadProduct(isRightOperand);
         while (true)
         {
             if (TryReadSymbol("||"))
             {
-                left = ConditionFunctions.Call("CONCAT", [left, ReadProduct(isRight)]);
+                left = ConditionFunctions.Call("CONCAT", [left, ReadProduct(isRightOperand)]);
             }
             else if (Peek() is '+' or '-')
             {
-                left = new Arithmetic(All[At++].ToString(), left, ReadProduct(isRight));
+                left = new Arithmetic(All[At++].ToString(), left, ReadProduct(isRightOperand));
             }
             else
             {
@@ -161,18 +161,18 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         }
     }
 
-    private Expression ReadProduct(bool isRight)
+    private Expression ReadProduct(bool isRightOperand)
     {
-        var left = ReadValue(isRight);
+        var left = ReadValue(isRightOperand);
         while (Peek() is '*' or '/' or '%')
         {
-            left = new Arithmetic(All[At++].ToString(), left, ReadValue(isRight));
+            left = new Arithmetic(All[At++].ToString(), left, ReadValue(isRightOperand));
         }
 
         return left;
     }
 
-    private Expression ReadValue(bool isRight)
+    private Expression ReadValue(bool isRightOperand)
     {
         var first = Peek();
         if (first == '(')
@@ -181,7 +181,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             return ReadNested(ReadToClosingParenthesis);
         }
 
-        if (first == '\'' || (first == '"' && isRight))
+        if (first == '\'' || (first == '"' && isRightOperand))
         {
             var quoted = ReadQuoted();
             return new Literal(new ConditionValue(quoted, Time: ConditionValue.ReadTime(quoted)));
@@ -202,7 +202,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             return new Literal(ConditionValue.Of(false));
         }
 
-        return ReadFieldOrCall(isRight);
+        return ReadFieldOrCall(isRightOperand);
     }
 
     private Expression ReadToClosingParenthesis()
@@ -226,7 +226,8 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         }
 
         var word = All[At..end];
-        if (word is [] or [>= 'A', ..]
+        var isEmptyOrName = word is [] or [>= 'A', ..];
+        if (isEmptyOrName
             || !double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
             || !double.IsFinite(number))
         {
@@ -248,10 +249,10 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     }
 
     /// <summary>A field, or the call of a function.</summary>
-    private Expression ReadFieldOrCall(bool isRight)
+    private Expression ReadFieldOrCall(bool isRightOperand)
     {
-        var what = isRight ? "a number, a text in quotes, or the name of a field" : "the name of a field";
-        var path = new List<PathStep> { new(ReadName(what)) };
+        var expected = isRightOperand ? "a number, a text in quotes, or the name of a field" : "the name of a field";
+        var path = new List<PathStep> { new(ReadName(expected)) };
         if (Peek() == '(' && path[0].Name is { } function)
         {
             At++;
@@ -289,7 +290,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         return index;
     }
 
-    private string ReadName(string what)
+    private string ReadName(string expected)
     {
         if (Peek() is '"' or '`')
         {
@@ -304,7 +305,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
         if (At <= start)
         {
-            throw CreateSyntaxError(what);
+            throw CreateSyntaxError(expected);
         }
 
         return All[start..At];
@@ -323,7 +324,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var values = new List<Expression>();
         do
         {
-            values.Add(ReadSum(isRight: true));
+            values.Add(ReadSum(isRightOperand: true));
         }
         while (TryReadSymbol(","));
         if (!TryReadSymbol(")"))

@@ -39,7 +39,7 @@ internal abstract class ConditionReader(string text)
             $"The text that begins at character {start + 1} of the condition has no closing {quote}.");
     }
 
-    /// <summary>The next character that is no space; 0 at the end.</summary>
+    /// <summary>Skips whitespace and returns the next character, or NUL at the end of the input.</summary>
     protected char Peek()
     {
         while (At < All.Length && char.IsWhiteSpace(All[At]))

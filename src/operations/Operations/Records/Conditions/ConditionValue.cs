@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Milena.Operations.Records.Conditions;
 
 /// <summary>A value within a condition.</summary>
-/// <param name="IsNumber">Whether the record or the condition has it as a number.</param>
+/// <param name="IsNumber">Whether the value is written as a number, as opposed to a string.</param>
 /// <param name="Time">Set if the value is a timestamp.</param>
 internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTimeOffset? Time = null)
 {
@@ -21,7 +21,7 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
     public static ConditionValue Of(DateTimeOffset time) =>
         new(time.ToString("O", CultureInfo.InvariantCulture), Time: time);
 
-    /// <returns>The sign of the order; null where the two cannot be compared.</returns>
+    /// <returns>A negative number, zero or a positive number; null if the values are not comparable.</returns>
     public int? CompareTo(ConditionValue other)
     {
         if (IsNumber || other.IsNumber)

@@ -3,7 +3,8 @@ namespace Milena.Operations.Records.Conditions;
 /// <summary>A part of a condition, which is evaluated for a record.</summary>
 internal abstract record Expression
 {
-    /// <returns>Null for null, for what is missing, and for what cannot be computed.</returns>
+    /// <summary>Evaluates the expression for a record.</summary>
+    /// <returns>Null if the value is null, missing or cannot be computed.</returns>
     public abstract ConditionValue? Of(RecordValues record);
 
     public bool Holds(RecordValues record) => Of(record) is { Text: "true" };
@@ -90,7 +91,8 @@ internal sealed record Comparison(Expression Left, string Operator, Expression R
     }
 }
 
-/// <param name="Value">Is compared with each of the others.</param>
+/// <summary>Tests whether <paramref name="Value"/> equals one of <paramref name="Others"/>.</summary>
+/// <param name="IsWanted">True for IN; false for NOT IN.</param>
 internal sealed record In(Expression Value, IReadOnlyList<Expression> Others, bool IsWanted) : Test
 {
     protected override bool IsTrue(RecordValues record)
@@ -105,6 +107,7 @@ internal sealed record In(Expression Value, IReadOnlyList<Expression> Others, bo
     }
 }
 
+/// <param name="IsWanted">True for CONTAINS; false for NOT CONTAINS.</param>
 internal sealed record Contains(Expression Text, Expression Part, bool IsWanted) : Test
 {
     protected override bool IsTrue(RecordValues record) =>
@@ -113,7 +116,8 @@ internal sealed record Contains(Expression Text, Expression Part, bool IsWanted)
         && text.Text.Contains(part.Text, StringComparison.OrdinalIgnoreCase) == IsWanted;
 }
 
-/// <summary>As in SQL: <c>%</c> stands for any text, <c>_</c> for one character, and case counts.</summary>
+/// <summary>SQL's case-sensitive LIKE: <c>%</c> matches any text, and <c>_</c> matches one character.</summary>
+/// <param name="IsWanted">True for LIKE; false for NOT LIKE.</param>
 internal sealed record Like(Expression Text, Expression Pattern, bool IsWanted) : Test
 {
     protected override bool IsTrue(RecordValues record) =>

@@ -5,7 +5,7 @@ namespace Milena.Operations.Records.Conditions;
 /// <summary>A member of an object, or an item of an array.</summary>
 internal readonly record struct PathStep(string? Name, int Index = -1);
 
-/// <summary>The values that a condition asks for. Key and value are parsed when the first path leads there.</summary>
+/// <summary>Resolves field paths in a record. The key and the value are each parsed on first access.</summary>
 internal sealed class RecordValues(ShownRecord record) : IDisposable
 {
     private readonly Dictionary<ShownPart, JsonDocument?> _documents = new(ReferenceEqualityComparer.Instance);
@@ -13,11 +13,11 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
     /// <summary>Whether a path has led into a key or value that could not be decoded.</summary>
     public bool HasMetUnread { get; private set; }
 
-    /// <returns>Null where there is no such value, and for null.</returns>
+    /// <returns>Null if the value is missing or null.</returns>
     public ConditionValue? Find(IReadOnlyList<PathStep> path) => path[0].Name?.ToLowerInvariant() switch
     {
-        "key" or "rowkey" => Find(record.Key, path, 1),
-        "value" => Find(record.Value, path, 1),
+        "key" or "rowkey" => Find(record.Key, path, stepIndex: 1),
+        "value" => Find(record.Value, path, stepIndex: 1),
         "headers" when path.Count == 2 =>
             record.Headers.LastOrDefault(header => header.Name == path[1].Name)?.Value is { } text
                 ? ConditionValue.Of(text)
@@ -25,7 +25,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         "partition" or "rowpartition" when path.Count == 1 => ConditionValue.Of(record.Partition),
         "offset" or "rowoffset" when path.Count == 1 => ConditionValue.Of(record.Offset),
         "timestamp" or "rowtime" when path.Count == 1 => ConditionValue.Of(record.Time),
-        _ => Find(record.Value, path, 0),
+        _ => Find(record.Value, path, stepIndex: 0),
     };
 
     public void Dispose()
@@ -36,7 +36,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         }
     }
 
-    private ConditionValue? Find(ShownPart? part, IReadOnlyList<PathStep> path, int at)
+    private ConditionValue? Find(ShownPart? part, IReadOnlyList<PathStep> path, int stepIndex)
     {
         if (part is null)
         {
@@ -44,7 +44,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         }
 
         HasMetUnread |= part.IsUnread;
-        if (at == path.Count)
+        if (stepIndex == path.Count)
         {
             return ConditionValue.Of(part.Text);
         }
@@ -61,9 +61,9 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
         }
 
         var json = document.RootElement;
-        for (; at < path.Count; at++)
+        for (; stepIndex < path.Count; stepIndex++)
         {
-            var step = path[at];
+            var step = path[stepIndex];
             if (step.Name is { } name
                 && json.ValueKind == JsonValueKind.Object
                 && TryFindProperty(json, name, out var member))

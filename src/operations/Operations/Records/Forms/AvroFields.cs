@@ -5,7 +5,7 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Forms;
 
-/// <summary>Shows Avro's types as fields of a form.</summary>
+/// <summary>Converts Avro types to form fields.</summary>
 internal static class AvroFields
 {
     public static SchemaField Of(string name, AvroType type, AvroField? field = null, string? branch = null)

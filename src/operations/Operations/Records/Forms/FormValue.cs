@@ -7,7 +7,7 @@ namespace Milena.Operations.Records.Forms;
 public sealed class FormValue
 {
     /// <summary>
-    /// Limits the values created at once. Further objects of a large or recursive schema start closed.
+    /// Limits how many values are created at once. Further objects of a large or recursive schema start collapsed.
     /// </summary>
     private const int MaxOpened = 1000;
 
@@ -22,19 +22,19 @@ public sealed class FormValue
     {
     }
 
-    private FormValue(SchemaField field, Opened opened, int depth)
+    private FormValue(SchemaField field, Opened createdValues, int depth)
     {
         Field = field;
-        _opened = opened;
+        _opened = createdValues;
         _depth = depth;
-        opened.Count++;
+        createdValues.Count++;
         Text = field.Kind switch
         {
             FieldKind.YesNo when !field.IsOptional => "false",
             FieldKind.Choice when !field.IsOptional => field.Choices.FirstOrDefault() ?? "",
             _ => ""
         };
-        var isWithinLimits = opened.Count < MaxOpened && depth < MaxDepth;
+        var isWithinLimits = createdValues.Count < MaxOpened && depth < MaxDepth;
         if (field.Kind == FieldKind.Object && !field.IsOptional && isWithinLimits)
         {
             CreateParts();
@@ -60,7 +60,7 @@ public sealed class FormValue
     /// <summary>The key, if this is a value in a map.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>What is wrong with the value; null where nothing is.</summary>
+    /// <summary>The validation error, if any.</summary>
     public string? Problem { get; private set; }
 
     /// <summary>For a union, the index of the selected branch.</summary>
@@ -86,7 +86,7 @@ public sealed class FormValue
     /// <summary>The members of an object, list or map.</summary>
     public List<FormValue> Parts { get; } = [];
 
-    /// <summary>Gives an object its parts, or takes them away.</summary>
+    /// <summary>Marks an object as present and creates its fields, or as absent and removes them.</summary>
     public void Give(bool isGiven)
     {
         Parts.Clear();
@@ -106,8 +106,9 @@ public sealed class FormValue
         return added;
     }
 
-    /// <summary>The JSON that the schema's codec reads.</summary>
-    /// <param name="places">Gets the value at each place within the JSON.</param>
+    /// <summary>Writes the value as the JSON that the schema's codec expects.</summary>
+    /// <param name="place">The slash-separated JSON path of this value.</param>
+    /// <param name="places">Receives the form value for each path, so that codec errors can be mapped back.</param>
     /// <returns>False where a value cannot be read; its <see cref="Problem"/> says why.</returns>
     internal bool TryWrite(Utf8JsonWriter json, string place, Dictionary<string, FormValue> places)
     {
@@ -156,7 +157,7 @@ public sealed class FormValue
         _ => Text.Length == 0,
     };
 
-    private bool TryWriteItems(Utf8JsonWriter json, string place, Dictionary<string, FormValue> places)
+    private bool TryWriteItems(Utf8JsonWriter json, string path, Dictionary<string, FormValue> valuesByPath)
     {
         var isMap = Field.Kind == FieldKind.Map;
         var isValid = true;
@@ -178,7 +179,7 @@ public sealed class FormValue
             }
 
             var segment = isMap ? part.Name : index.ToString(CultureInfo.InvariantCulture);
-            isValid &= part.TryWrite(json, $"{place}/{segment}", places);
+            isValid &= part.TryWrite(json, $"{path}/{segment}", valuesByPath);
             index++;
         }
 
@@ -313,7 +314,7 @@ public sealed class FormValue
         }
     }
 
-    /// <summary>Counts the values that one step has created.</summary>
+    /// <summary>A counter shared by all values that are created when the form or an object is expanded.</summary>
     private sealed class Opened
     {
         public int Count { get; set; }

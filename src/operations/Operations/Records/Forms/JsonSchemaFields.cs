@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Forms;
 
-/// <summary>Shows what a JSON Schema states as fields of a form. What a form cannot show is given as JSON.</summary>
+/// <summary>Converts a JSON Schema to form fields. Constructs that a form cannot show are entered as raw JSON.</summary>
 internal static class JsonSchemaFields
 {
     public static SchemaField Of(string name, JsonSchemaNode node, bool isOptional)
