@@ -19,11 +19,11 @@ internal static class InternalRecords
     private delegate void Writing(Utf8JsonWriter json);
 
     /// <summary>
-    /// Whether keys and values begin with a type or version, and have the fields of Kafka's own schemas.
+    /// Whether the topic uses Kafka's binary internal format, in which keys begin with a type and values with a version.
     /// </summary>
     public static bool IsBinary(string topic) => topic is Offsets or Transactions;
 
-    /// <summary>Reads one record of such a topic.</summary>
+    /// <summary>Decodes a record of a topic for which <see cref="IsBinary"/> is true.</summary>
     /// <returns>Null where this program does not know the record's type.</returns>
     public static (string Meaning, string Key, string? Value)? Read(string topic, ReadOnlySpan<byte> key, byte[]? value)
     {
@@ -63,8 +63,8 @@ internal static class InternalRecords
         };
     }
 
-    /// <summary>Says what a record in JSON means in a registry's or Connect's topic.</summary>
-    /// <returns>Null where it is none of those.</returns>
+    /// <summary>Describes a record with a JSON key in an internal schema registry or Connect topic.</summary>
+    /// <returns>Null for any other record.</returns>
     public static string? ExplainJsonRecord(string topic, string key, string? value)
     {
         try
@@ -94,8 +94,8 @@ internal static class InternalRecords
         }
     }
 
-    /// <summary>Says what a record with a plain key means in Connect's topics.</summary>
-    /// <returns>Null where it is none of those.</returns>
+    /// <summary>Describes a record with a text key in Connect's config or status topic.</summary>
+    /// <returns>Null for any other record.</returns>
     public static string? ExplainConnectRecord(string topic, string key, string? value)
     {
         if (!topic.EndsWith("connect-configs", StringComparison.Ordinal)

@@ -11,7 +11,8 @@ public sealed record ShownKeyPage(IReadOnlyList<ShownRecord> Records, long Versi
 /// Reads and appends the records of single keys, in topics with a key index. Safe for several threads.
 /// </summary>
 /// <remarks>
-/// A masked key is refused with a <see cref="ClientException"/>: its version would confirm a guess of what is masked.
+/// Looking up a masked key throws a <see cref="ClientException"/>. Otherwise a user could guess a masked key and confirm
+/// the guess from its version.
 /// </remarks>
 public sealed class KeyAccess
 {
@@ -24,8 +25,8 @@ public sealed class KeyAccess
         _decoder = decoder;
     }
 
-    /// <summary>Reads an expected version as people give it: a number, <c>none</c> or <c>any</c>.</summary>
-    /// <exception cref="FormatException">It is something else.</exception>
+    /// <summary>Parses an expected version: a number, <c>none</c> or <c>any</c>.</summary>
+    /// <exception cref="FormatException">The text is none of these.</exception>
     public static long ParseExpected(string text) => text.Trim() switch
     {
         "any" => KeyVersion.Any,
@@ -36,7 +37,7 @@ public sealed class KeyAccess
             $"'{text}' is no version: give a number, none for a key without records, or any."),
     };
 
-    /// <summary>Asks by a read, so that the right to read the topic is enough.</summary>
+    /// <summary>Checks for a key index by attempting a read, so that only the Read permission is needed.</summary>
     public async Task<bool> HasIndexAsync(string topic, CancellationToken cancellation = default)
     {
         try
@@ -53,7 +54,7 @@ public sealed class KeyAccess
 
     /// <summary>Reads a key's version and a page of its committed records.</summary>
     /// <param name="query">
-    /// Gives the topic, the formats, and the limits for records and texts. Its start and filters do not count.
+    /// Supplies the topic, the formats and the size limits. Its start position and filters are ignored.
     /// </param>
     /// <param name="fromVersion">Null for only the latest record.</param>
     public async Task<ShownKeyPage> ReadAsync(

@@ -4,7 +4,8 @@ namespace Milena.Operations.Records;
 
 /// <summary>The window that Streams and SQL append to the key of a windowed aggregate.</summary>
 /// <remarks>
-/// Times are big-endian milliseconds since 1970. Nothing marks such a key, so only times from 2000 to 2099 count.
+/// Times are big-endian Unix milliseconds. Windowed keys carry no marker, so they are detected by a plausible time
+/// between the years 2000 and 2099.
 /// <code>
 /// time window             key | start i64
 /// session                 key | end i64   | start i64
@@ -17,7 +18,7 @@ public sealed record KeyWindow(DateTimeOffset Start, DateTimeOffset? End)
     private const long EarliestMs = 946_684_800_000;
     private const long LatestMs = 4_102_444_800_000;
 
-    /// <summary>The ways to read the bytes as a key with a window, the most likely first.</summary>
+    /// <summary>Returns the possible splits of the bytes into a key and a window, most likely first.</summary>
     internal static IEnumerable<(byte[] Key, KeyWindow Window)> Split(string topic, byte[] bytes)
     {
         if (ReadPlausibleTime(bytes, fromEnd: 8) is { } start)

@@ -5,9 +5,9 @@ using Milena.Model;
 
 namespace Milena.Operations.Records;
 
-/// <summary>A batch of records as it lies in a partition's file.</summary>
-/// <param name="Position">Of its first byte in the file.</param>
-/// <param name="Problem">What is wrong with it; null where nothing is.</param>
+/// <summary>A record batch read from a log segment file.</summary>
+/// <param name="Position">The file position of the batch's first byte.</param>
+/// <param name="Problem">A description of the damage; null if the batch is intact.</param>
 public sealed record LogBatch(long Position, RecordBatchHeader Header, string? Problem)
 {
     /// <summary>The batch's bytes.</summary>
@@ -15,12 +15,11 @@ public sealed record LogBatch(long Position, RecordBatchHeader Header, string? P
 }
 
 /// <summary>
-/// Reads the files in which brokers keep the records of a partition, also of brokers that do not run. One batch is in
-/// memory at a time.
+/// Reads log segment files directly, so the broker need not be running. Only one batch is in memory at a time.
 /// </summary>
 public static class LogFile
 {
-    /// <summary>The batches of a file, up to the first byte that cannot be part of one.</summary>
+    /// <summary>Reads batches until the end of the file, or until the data is not a readable batch.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async IAsyncEnumerable<LogBatch> ReadAsync(
         string path, [EnumeratorCancellation] CancellationToken cancellation = default)
@@ -35,7 +34,7 @@ public static class LogFile
     }
 
     /// <inheritdoc cref="ReadAsync(string, CancellationToken)"/>
-    /// <param name="length">Of the whole file, which may still grow.</param>
+    /// <param name="length">Returns the current length of the file, which may still be growing.</param>
     public static async IAsyncEnumerable<LogBatch> ReadAsync(
         Stream file, Func<long> length, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -45,7 +44,7 @@ public static class LogFile
         {
             var read = await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation)
                 .ConfigureAwait(false);
-            // Brokers may reserve space behind the last batch.
+            // Zero bytes also end the log, because brokers may preallocate space after the last batch.
             if (read == 0 || head.AsSpan(0, read).IndexOfAnyExcept((byte)0) < 0)
             {
                 yield break;

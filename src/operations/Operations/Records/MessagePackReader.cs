@@ -19,7 +19,7 @@ namespace Milena.Operations.Records;
 internal static class MessagePackReader
 {
     /// <param name="anyValue">Whether a single number or string is accepted too.</param>
-    /// <returns>Null where the bytes are no MessagePack.</returns>
+    /// <returns>Null if the bytes are not valid MessagePack.</returns>
     public static string? ToJson(ReadOnlySpan<byte> data, bool anyValue)
     {
         if (data.IsEmpty)
@@ -59,10 +59,10 @@ internal static class MessagePackReader
                 return reader.TryTakeNumber(1 << (int)(type - 0xc4), out var length)
                     && reader.TryWriteBytes((long)length, json);
             case >= 0xc7 and <= 0xc9:
-                // An extension has a type of its own before its bytes.
-                return reader.TryTakeNumber(1 << (int)(type - 0xc7), out var extension)
+                // Skip the extension's one-byte type, which precedes its data.
+                return reader.TryTakeNumber(1 << (int)(type - 0xc7), out var extensionLength)
                     && reader.TryTake(1, out _)
-                    && reader.TryWriteBytes((long)extension, json);
+                    && reader.TryWriteBytes((long)extensionLength, json);
             case 0xca or 0xcb:
                 return reader.TryWriteDecimal(type == 0xca ? 4 : 8, json);
             case >= 0xcc and <= 0xcf when reader.TryTakeNumber(1 << (int)(type - 0xcc), out var number):
@@ -81,8 +81,8 @@ internal static class MessagePackReader
             case >= 0xd4 and <= 0xd8:
                 return reader.TryTake(1, out _) && reader.TryWriteBytes(1L << (int)(type - 0xd4), json);
             case >= 0xd9 and <= 0xdb:
-                return reader.TryTakeNumber(1 << (int)(type - 0xd9), out var text)
-                    && reader.TryWriteText((long)text, json);
+                return reader.TryTakeNumber(1 << (int)(type - 0xd9), out var textLength)
+                    && reader.TryWriteText((long)textLength, json);
             case 0xdc or 0xdd:
                 return reader.TryTakeNumber(type == 0xdc ? 2 : 4, out var items)
                     && TryCopyArray(ref reader, json, items, depth);

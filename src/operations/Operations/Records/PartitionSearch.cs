@@ -2,11 +2,11 @@ using Milena.Model;
 
 namespace Milena.Operations.Records;
 
-/// <summary>How far one partition is searched, and what was found there and not yet returned.</summary>
+/// <summary>The search state of one partition: its progress, and the matches that were not yet returned.</summary>
 /// <param name="low">The first offset to search.</param>
 /// <param name="high">The offset after the last one to search.</param>
-/// <param name="query">Gives the direction, and how much to keep: no more than the whole search returns.</param>
-/// <param name="memory">Counts the found records, also those that the search has taken.</param>
+/// <param name="query">Supplies the direction, and the result limits, which also bound the buffered matches.</param>
+/// <param name="memory">Accounts for the memory of all matches, including those already returned.</param>
 internal sealed class PartitionSearch(
     int partition, long low, long high, RecordQuery query, MemoryReservation? memory = null)
 {
@@ -17,7 +17,7 @@ internal sealed class PartitionSearch(
     private readonly bool _isBackwards = query.Start == RecordStart.Newest;
 
     /// <summary>
-    /// In the order of offsets. A range is read only while this is empty, so all are of the same range.
+    /// The buffered matches in offset order. A new range is read only when this is empty, so all come from one range.
     /// </summary>
     private readonly LinkedList<ShownRecord> _found = new();
 
@@ -33,7 +33,7 @@ internal sealed class PartitionSearch(
     private long _bytesRead;
 
     /// <summary>
-    /// The offset after the newest record that a backward search found in this range and had no space for.
+    /// The offset after the newest match that a backward search evicted from the buffer. The next range ends there.
     /// </summary>
     private long? _evictedEndOffset;
 
@@ -47,7 +47,7 @@ internal sealed class PartitionSearch(
 
     public bool HasFound => _found.Count > 0;
 
-    /// <summary>What a search that is stopped now returns of this partition.</summary>
+    /// <summary>The matches that this partition would contribute if the search stopped now.</summary>
     public IEnumerable<ShownRecord> Found
     {
         get
@@ -63,12 +63,12 @@ internal sealed class PartitionSearch(
     }
 
     /// <summary>
-    /// A bound for the timestamps of the records still to come, in the direction of the search, if the partition is
-    /// ordered by time. Null while unknown.
+    /// The timestamp of the next match, or else the time that the search has reached; null while unknown. If the
+    /// partition is ordered by time, no remaining record precedes this time in search order.
     /// </summary>
     public DateTimeOffset? Time => HasFound ? First.Value.Time : _reachedTime;
 
-    /// <summary>Where a further search begins in this partition.</summary>
+    /// <summary>The offset at which the search for the next page resumes.</summary>
     public long Next
     {
         get
@@ -119,9 +119,9 @@ internal sealed class PartitionSearch(
         _bytesRead += record.Bytes;
         if (query.Filter.Accepts(record))
         {
-            var kept = record.Cut(query.MaxText);
-            memory?.Grow(EstimateMemory(kept));
-            _found.AddLast(kept);
+            var match = record.Cut(query.MaxText);
+            memory?.Grow(EstimateMemory(match));
+            _found.AddLast(match);
             _foundBytes += record.Bytes;
         }
 

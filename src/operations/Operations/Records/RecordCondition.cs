@@ -7,11 +7,12 @@ namespace Milena.Operations.Records;
 /// ('CH', 'LI') or lower(key) like 'test%'</c>.
 /// </summary>
 /// <remarks>
-/// A path leads to a field of the value: <c>items[0].price</c>, <c>customer->country</c>, <c>"odd name"</c>. The first
-/// name <c>value</c>, <c>key</c> or <c>headers</c> chooses a part of the record, and <c>partition</c>, <c>offset</c>
-/// and <c>timestamp</c> are the record's own, also as <c>rowpartition</c>, <c>rowoffset</c> and <c>rowtime</c>;
-/// <c>value.offset</c> is a field of that name. Values have the types that each record gives them: a number is compared
-/// as one also where a record has it as text. A comparison with something that is missing does not hold.
+/// <para>A path selects a field of the value: <c>items[0].price</c>, <c>customer->country</c>, <c>"odd name"</c>.
+/// A leading <c>value</c>, <c>key</c> or <c>headers</c> selects that part of the record.</para>
+/// <para><c>partition</c>, <c>offset</c> and <c>timestamp</c> (or <c>rowpartition</c>, <c>rowoffset</c> and
+/// <c>rowtime</c>) refer to the record's metadata. Write <c>value.offset</c> for a field with such a name.</para>
+/// <para>Types are determined per record. A comparison with a number is numeric even if the record stores the value as
+/// text. A comparison with a missing value is false.</para>
 /// </remarks>
 public sealed class RecordCondition
 {
@@ -25,10 +26,10 @@ public sealed class RecordCondition
 
     public string Text { get; }
 
-    /// <exception cref="FormatException">The text is no condition. The message names the place.</exception>
+    /// <exception cref="FormatException">The text has a syntax error. The message gives its position.</exception>
     public static RecordCondition Parse(string text) => new(text, new ConditionParser(text).Read());
 
-    /// <summary>Where the records lie for which the condition can hold from now on.</summary>
+    /// <summary>Derives the partition, offset and time bounds for a search that starts now.</summary>
     internal static ConditionLimits LimitsOf(RecordCondition? condition) => new(condition?._root);
 
     public bool Holds(ShownRecord record)

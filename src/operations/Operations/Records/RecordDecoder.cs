@@ -12,9 +12,9 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Turns the bytes of records into what people read. Safe for several threads.</summary>
-/// <param name="registry">Null where there is none: data with a schema is then shown as bytes.</param>
-/// <param name="masks">What is not shown; null for nothing.</param>
+/// <summary>Decodes records into readable text. Thread-safe.</summary>
+/// <param name="registry">The schema registry. If null, data with a schema is shown as bytes.</param>
+/// <param name="masks">The masking rules, if any.</param>
 /// <param name="readsWindows">
 /// Whether windowed keys are split into key and <see cref="KeyWindow"/>, instead of shown as bytes.
 /// </param>
@@ -81,7 +81,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         };
     }
 
-    /// <summary>Whether a record with this key would show less than all of it.</summary>
+    /// <summary>Whether any part of this key would be masked.</summary>
     internal async ValueTask<bool> MasksKeyAsync(string topic, byte[] key, CancellationToken cancellation)
     {
         if (masks is null)
@@ -132,8 +132,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     {
         if (mask is not null)
         {
-            // Where a rule applies, the chosen format does not count: as bytes or text, the data would show its masked
-            // fields.
+            // If a masking rule applies, ignore the requested format. Raw bytes or text would reveal masked fields.
             var part = await DecodePartAsync(record, isKey, PartFormat.Automatic, cancellation).ConfigureAwait(false);
             var withoutHex = part?.Hex is null ? part : part with { Hex = null };
             if (mask.Apply(withoutHex) is { } masked)
@@ -200,8 +199,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             return DecodeWithSchema(bytes, header, registered, schema);
         }
 
-        // An 8-byte number may also begin with a zero byte. If the registry supplies no schema, assume that it is a
-        // number.
+        // An 8-byte number can begin with a zero byte, just like a schema id prefix. Since the registry supplied no
+        // schema, assume that the data is a number.
         if (header is null && bytes.Length == sizeof(long) && format == PartFormat.Automatic)
         {
             return DecodeWithGuessedFormat(bytes) with { IsUnread = !schema.IsUnknown };
@@ -310,7 +309,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
     }
 
-    /// <summary>What bytes without a schema most likely are.</summary>
+    /// <summary>Decodes data without a schema by trying JSON, text, MessagePack, CBOR and numbers in turn.</summary>
     private static ShownPart DecodeWithGuessedFormat(byte[] bytes)
     {
         var json = RecordJson.Trim(bytes);
@@ -326,7 +325,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
 
         return ReadPacked(bytes, PartFormat.MessagePack, anyValue: false)
             ?? ReadPacked(bytes, PartFormat.Cbor, anyValue: false)
-            ?? ReadNumber(bytes, null)
+            ?? ReadNumber(bytes, wanted: null)
             ?? ShowAsHex(bytes, "The bytes are neither text nor a known format.");
     }
 
@@ -339,7 +338,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             ReadNumber(bytes, format) ?? ShowAsHex(bytes, $"{bytes.Length} bytes are no such number."),
         PartFormat.MessagePack or PartFormat.Cbor =>
             ReadPacked(bytes, format, anyValue: true) ?? ShowAsHex(bytes, $"The data is no {format}."),
-        _ => ShowAsHex(bytes, null),
+        _ => ShowAsHex(bytes, problem: null),
     };
 
     private static ShownPart DecodeAsJson(byte[] bytes)
@@ -389,7 +388,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
     }
 
-    /// <param name="wanted">Null for the kind that gives the more likely number.</param>
+    /// <param name="wanted">Integer or Decimal; null to choose whichever gives the more plausible value.</param>
     private static ShownPart? ReadNumber(byte[] bytes, PartFormat? wanted)
     {
         const double minTypicalDouble = 1e-6, maxTypicalDouble = 1e12;
@@ -425,13 +424,13 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         return new ShownPart(PartFormat.Decimal, number.ToString(CultureInfo.InvariantCulture), bytes.Length);
     }
 
-    /// <param name="Schema">Null where it cannot be had, for the reason in <paramref name="Problem"/>.</param>
+    /// <param name="Schema">Null if the schema could not be loaded; <paramref name="Problem"/> then says why.</param>
     private sealed record KnownSchema(RegisteredSchema? Schema, string? Problem)
     {
         private readonly ConcurrentDictionary<string, (IJsonReader, SchemaShape)> _readers = new();
         private readonly long _loadedAtMs = Environment.TickCount64;
 
-        /// <summary>Whether the registry is to be asked again: it may respond, or have the schema, by now.</summary>
+        /// <summary>Whether this is a cached failure that is old enough to retry.</summary>
         public bool IsOutdated =>
             Schema is null && Environment.TickCount64 - _loadedAtMs > FailureCacheTime.TotalMilliseconds;
 
@@ -460,7 +459,8 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     }
 }
 
-/// <param name="Damage">Why the record has neither key nor value.</param>
+/// <summary>An undecoded record, or a placeholder for records that are damaged or were deleted.</summary>
+/// <param name="Damage">For a placeholder, why the records could not be read; otherwise null.</param>
 public readonly record struct RawRecord(ConsumedRecord<byte[], byte[]> Record, string? Damage = null)
 {
     /// <summary>Whether this stands for records that were deleted during the read, and not for damaged ones.</summary>

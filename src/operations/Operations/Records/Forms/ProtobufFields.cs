@@ -2,10 +2,10 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Forms;
 
-/// <summary>Shows Protobuf's messages as fields of a form.</summary>
+/// <summary>Converts Protobuf messages to form fields.</summary>
 internal static class ProtobufFields
 {
-    public static SchemaField Of(ProtoShape message) => CreateMessageField("", message, isOptional: false, null);
+    public static SchemaField Of(ProtoShape message) => CreateMessageField("", message, isOptional: false, description: null);
 
     private static SchemaField CreateMessageField(
         string name, ProtoShape message, bool isOptional, string? description) => message.Form switch
@@ -34,7 +34,7 @@ internal static class ProtobufFields
 
     private static SchemaField Of(ProtoFieldShape field)
     {
-        // A map's entry is a message of a key and a value.
+        // A map entry is a message with the key in field 1 and the value in field 2.
         if (field.IsMap && field.Message?.Find(2) is { } value)
         {
             return new SchemaField(

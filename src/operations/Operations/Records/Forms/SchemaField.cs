@@ -13,7 +13,7 @@ public enum FieldKind
     /// <summary>One of <see cref="SchemaField.Choices"/>.</summary>
     Choice,
 
-    /// <summary>Always null: there is nothing to give.</summary>
+    /// <summary>Always null, so the field takes no input.</summary>
     Null,
 
     /// <summary>A value for each of <see cref="SchemaField.Parts"/>.</summary>
@@ -28,12 +28,12 @@ public enum FieldKind
     /// <summary>A value for one of <see cref="SchemaField.Parts"/>.</summary>
     Union,
 
-    /// <summary>Any JSON, as text: the schema does not say more.</summary>
+    /// <summary>Raw JSON text, for values that the schema does not describe further.</summary>
     Json,
 }
 
-/// <summary>A part of a schema, as a form shows it. Also the schema itself, whose name is empty.</summary>
-/// <param name="type">What the schema calls the type.</param>
+/// <summary>A form field derived from a schema. The root field is the schema itself, and has an empty name.</summary>
+/// <param name="type">The type name in the schema.</param>
 /// <param name="parts">Evaluated on demand, because a type may be recursive.</param>
 public sealed class SchemaField(
     string name, FieldKind kind, string type, Func<IReadOnlyList<SchemaField>>? parts = null)
@@ -51,7 +51,7 @@ public sealed class SchemaField(
     /// <summary>Whether the field may be omitted. Empty input then omits it.</summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>In JSON; null where there is none.</summary>
+    /// <summary>The default value as JSON; null if there is none.</summary>
     public string? Default { get; init; }
 
     public IReadOnlyList<string> Choices { get; init; } = [];
@@ -62,7 +62,7 @@ public sealed class SchemaField(
     internal string? Branch { get; init; }
 
     /// <summary>
-    /// Turns what is typed into the JSON that the schema's codec reads; null where both are the same.
+    /// Converts user input to the JSON that the schema's codec expects; null if no conversion is needed.
     /// </summary>
     internal Func<string, string>? Convert { get; init; }
 

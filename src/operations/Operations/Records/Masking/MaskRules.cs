@@ -3,15 +3,15 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Operations.Records.Masking;
 
-/// <summary>What a reader may not see of records: fields that a schema tags, and fields of topics.</summary>
+/// <summary>The rules for masking record fields, selected by schema tag or by topic and field name.</summary>
 public sealed partial class MaskRules
 {
-    /// <summary>Stands in the place of what is masked.</summary>
+    /// <summary>The placeholder shown instead of masked data.</summary>
     public const string Sign = "•••";
 
     private readonly List<(string Topics, FieldRule Field)> _fields = [];
 
-    /// <param name="tags">Tags of fields in schemas, such as <c>PII</c>. Case does not count.</param>
+    /// <param name="tags">The schema tags to mask, such as <c>PII</c>. They are case-insensitive.</param>
     /// <param name="fields">Rules of the form <c>TOPIC:FIELD</c>, such as <c>orders*:card.number</c>.</param>
     /// <exception cref="FormatException">A rule has another form.</exception>
     public MaskRules(IEnumerable<string> tags, IEnumerable<string> fields)
@@ -42,13 +42,14 @@ public sealed partial class MaskRules
                 .Select(rule => rule.Field),
         ];
 
+    /// <summary>Matches a topic pattern, a colon, and a dotted field path without wildcards, brackets or "$.".</summary>
     [GeneratedRegex(@"^(?<topics>[A-Za-z0-9._*-]+) *: *(?<field>(?!\$\.)[^.*\[\];:]+(\.[^.*\[\];:]+)*)$")]
     private static partial Regex Rule();
 }
 
-/// <summary>The name of a field, or several with dots between them, at any depth of a record.</summary>
+/// <summary>A field name or dotted path that matches at any depth of a record.</summary>
 /// <remarks>
-/// Case, <c>_</c> and <c>-</c> do not count, because Protobuf shows <c>card_number</c> as <c>cardNumber</c>.
+/// Matching ignores case, <c>_</c> and <c>-</c>, because Protobuf shows <c>card_number</c> as <c>cardNumber</c>.
 /// </remarks>
 internal sealed class FieldRule
 {
@@ -64,17 +65,17 @@ internal sealed class FieldRule
         IsWhole = Part is not null && names.Length == 1;
     }
 
-    /// <summary><c>key</c>, <c>value</c> or <c>headers</c>; null for a rule of all three.</summary>
+    /// <summary><c>key</c>, <c>value</c> or <c>headers</c>; null if the rule applies to all three.</summary>
     public string? Part { get; }
 
-    /// <summary>Whether the rule names a part and no field of it.</summary>
+    /// <summary>Whether the rule masks the entire key, value or headers instead of one field.</summary>
     public bool IsWhole { get; }
 
     public static string Normalize(string name) =>
         name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal).ToLowerInvariant();
 
     /// <param name="path">
-    /// The <see cref="Normalize"/> names from the part on, each after a dot: <c>.value.card.number</c>.
+    /// The full path of normalized names, each preceded by a dot, such as <c>.value.card.number</c>.
     /// </param>
     public bool MatchesPath(string path) => path.EndsWith(_pathSuffix, StringComparison.Ordinal);
 

@@ -17,11 +17,11 @@ internal sealed class PartMask(
     private const string Masked = $"\"{MaskRules.Sign}\"";
     private const string NoFields = "All is masked, because the data cannot be read as fields.";
 
-    /// <summary>By the name of the Protobuf message; other formats have one.</summary>
+    /// <summary>The newest schema's shapes by Protobuf message name. Other formats use a single empty key.</summary>
     private readonly ConcurrentDictionary<string, SchemaShape?> _newestShapes = new();
 
-    /// <param name="part">As it is decoded without a chosen format.</param>
-    /// <returns>Null if no rule concerns the data, so that it may be shown in any format.</returns>
+    /// <param name="part">The key or value, decoded with automatic format detection.</param>
+    /// <returns>The data to show; null if no rule applies, so that the data may be shown in any format.</returns>
     public ShownPart? Apply(ShownPart? part)
     {
         if (part is null)
@@ -36,7 +36,7 @@ internal sealed class PartMask(
 
         if (part.IsUnread && (tags.Count > 0 || fields.Count > 0))
         {
-            // The decoder's reason may quote a value.
+            // Replace the decoder's error message too, because it may quote a masked value.
             return MaskEntirely(part, NoFields);
         }
 

@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Records.Masking;
 
-/// <summary>The rules that hold for the records of one topic.</summary>
+/// <summary>The masking rules that apply to one topic.</summary>
 internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> headers)
 {
     private const int LifetimeMs = 10_000;
@@ -14,7 +14,7 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
     public PartMask Value => value;
 
     /// <summary>
-    /// Whether the registry is to be asked again: the topic's newest schemas may have other tags by now.
+    /// Whether the mask must be reloaded, because the tags in the topic's newest schemas may have changed.
     /// </summary>
     public bool IsOutdated => Environment.TickCount64 - _loadedAtMs > LifetimeMs;
 
@@ -33,13 +33,13 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
             const string unknown = "All is masked, because the tags of the topic's schema cannot be read";
             if (rules.Tags.Count > 0 && registry is null)
             {
-                return new PartMask(part, [], rules.Tags, null, $"{unknown}: this node has no schema registry.");
+                return new PartMask(part, fields: [], rules.Tags, newest: null, $"{unknown}: this node has no schema registry.");
             }
 
             try
             {
-                // A tag that is added makes a new version of the schema, and is meant for the records of older versions
-                // too.
+                // Load the newest schema. Adding a tag creates a new version, but the tag must also apply to records
+                // written with older versions.
                 RegisteredSchema? newest = null;
                 if (rules.Tags.Count > 0)
                 {
@@ -47,11 +47,11 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
                         .ConfigureAwait(false);
                 }
 
-                return new PartMask(part, GetPartRules(part), rules.Tags, newest, null);
+                return new PartMask(part, GetPartRules(part), rules.Tags, newest, problem: null);
             }
             catch (Exception e) when (e is RegistryException or InvalidSchemaException)
             {
-                return new PartMask(part, [], rules.Tags, null, $"{unknown}: {e.Message}");
+                return new PartMask(part, fields: [], rules.Tags, newest: null, $"{unknown}: {e.Message}");
             }
         }
     }
