@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Writes records for other programs: one JSON object in each line, or rows for a spreadsheet.</summary>
+/// <summary>Formats records as JSON Lines or CSV.</summary>
 public static class RecordExport
 {
     public const string CsvHead = "partition,offset,time,key,value,headers\r\n";
@@ -154,7 +154,7 @@ public static class RecordExport
     }
 
     /// <summary>
-    /// An export keeps all bytes of a windowed key: the window is only a guess, and without it the key differs.
+    /// Returns a windowed key as its original bytes. The window is only a guess, and removing it would change the key.
     /// </summary>
     private static ShownPart? RestoreWholeKey(ShownPart? key) =>
         key?.Hex is { } hex ? new ShownPart(PartFormat.Hex, hex, key.Bytes) : key;

@@ -4,7 +4,7 @@ namespace Milena.Operations.Records;
 /// <param name="Key">The key contains this text.</param>
 /// <param name="Value">The value contains this text.</param>
 /// <param name="Header">A header, written <c>name=value</c>, contains this text.</param>
-/// <param name="Condition">Holds for the record.</param>
+/// <param name="Condition">The record satisfies this condition.</param>
 public sealed record RecordFilter(
     string? Key = null, string? Value = null, string? Header = null, RecordCondition? Condition = null)
 {
@@ -14,8 +14,7 @@ public sealed record RecordFilter(
         string.IsNullOrEmpty(Key) && string.IsNullOrEmpty(Value) && string.IsNullOrEmpty(Header) && Condition is null;
 
     /// <summary>
-    /// Gets each record that is left out although it may match, because it could not be decoded. Several threads call
-    /// it.
+    /// Called for each record that might match but is skipped because it could not be decoded. Calls may be concurrent.
     /// </summary>
     internal Action<ShownRecord>? OnUndecoded { get; init; }
 

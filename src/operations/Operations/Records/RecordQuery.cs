@@ -25,26 +25,26 @@ public sealed record RecordQuery(string Topic)
     /// <summary>For <see cref="RecordStart.Time"/>.</summary>
     public DateTimeOffset Time { get; init; }
 
-    /// <summary>Null for all.</summary>
+    /// <summary>The partitions to read; null for all.</summary>
     public IReadOnlyCollection<int>? Partitions { get; init; }
 
     public RecordFilter Filter { get; init; } = RecordFilter.None;
 
-    /// <summary>What the keys are. <see cref="PartFormat.Automatic"/> decides for each record.</summary>
+    /// <summary>The format of keys. <see cref="PartFormat.Automatic"/> detects it for each record.</summary>
     public PartFormat KeyFormat { get; init; }
 
-    /// <summary>As <see cref="KeyFormat"/>.</summary>
+    /// <summary>The format of values. <see cref="PartFormat.Automatic"/> detects it for each record.</summary>
     public PartFormat ValueFormat { get; init; }
 
-    /// <summary>The most records to return.</summary>
+    /// <summary>The maximum number of records to return.</summary>
     public int MaxRecords { get; init; } = 50;
 
     /// <summary>A search also ends when the records that it returns have this size.</summary>
     public long MaxBytes { get; init; } = long.MaxValue;
 
     /// <summary>
-    /// Whether a search may leave out where records of its condition are unlikely. <see cref="RecordPage.Guess"/> then
-    /// says so. If the likely places have no such record, the search reads all.
+    /// Whether the search may skip partitions and ranges that are unlikely to match. <see cref="RecordPage.Guess"/>
+    /// reports what was skipped. If the likely ranges contain no match, the search reads everything.
     /// </summary>
     public bool MayGuess { get; init; }
 
@@ -69,25 +69,26 @@ public enum SearchEnd
     Stopped,
 }
 
-/// <summary>What a search has left out, although records that fit can lie there.</summary>
+/// <summary>The ranges that a search skipped as unlikely, although they could contain matches.</summary>
 [Flags]
 public enum SearchGuess
 {
     None = 0,
 
     /// <summary>
-    /// Partitions that have the key only if partitions were added, or if a producer chooses them in its own way.
+    /// Partitions to which the key does not hash. They may hold it if partitions were added or a custom partitioner is
+    /// used.
     /// </summary>
     Key = 1,
 
-    /// <summary>What follows the first record that is too new. Records that were written late may lie there.</summary>
+    /// <summary>Offsets after the first record beyond the time range. They may hold late-arriving records.</summary>
     Time = 2,
 }
 
-/// <summary>What a search has done until now.</summary>
-/// <param name="Records">How many it has read.</param>
+/// <summary>The progress of a search.</summary>
+/// <param name="Records">The number of records read.</param>
 /// <param name="Bytes">The size of their keys, values and headers.</param>
-/// <param name="Share">The part of its offsets that it has passed, from 0 to 1.</param>
+/// <param name="Share">The fraction of the offsets that has been searched, from 0 to 1.</param>
 /// <param name="Found">The records found so far. Their order is final only in the <see cref="RecordPage"/>.</param>
 public sealed record SearchProgress(
     long Records, long Bytes, double Share, TimeSpan Elapsed, IReadOnlyList<ShownRecord> Found);
@@ -102,7 +103,7 @@ public sealed record RecordPage(
     SearchGuess Guess)
 {
     /// <summary>
-    /// In the order of time as far as it is known: records of one partition keep the order of their offsets.
+    /// The records, merged by timestamp across partitions. Records of the same partition stay in offset order.
     /// </summary>
     public IReadOnlyList<ShownRecord> Records => Progress.Found;
 }

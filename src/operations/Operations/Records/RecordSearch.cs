@@ -4,7 +4,7 @@ using Milena.Platform;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Where a search reads.</summary>
+/// <summary>The offset ranges that a search reads.</summary>
 /// <param name="Ranges">The first offset and the exclusive end offset of each partition.</param>
 /// <param name="Unavailable">Partitions that do not respond.</param>
 internal sealed record SearchBounds(
@@ -29,7 +29,7 @@ internal sealed class RecordSearch(
 
     private const int ReportEveryMs = 250;
 
-    /// <summary>A binary record grows as JSON, and again as UTF-16.</summary>
+    /// <summary>Estimated memory per input byte: binary data expands when decoded to JSON, and again as UTF-16.</summary>
     private const long DecodingBytesPerByte = 8;
 
     private readonly Dictionary<int, PartitionSearch> _partitions =

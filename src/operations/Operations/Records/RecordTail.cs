@@ -4,14 +4,14 @@ using Milena.Platform;
 namespace Milena.Operations.Records;
 
 /// <summary>The records that have arrived since the previous step.</summary>
-/// <param name="Records">The newest last.</param>
-/// <param name="Arrived">How many have come.</param>
+/// <param name="Records">The records to show, oldest first.</param>
+/// <param name="Arrived">The number of records written since the previous step.</param>
 /// <param name="Searched">How many of them were read. A topic may be written faster than it can be shown.</param>
 public sealed record TailStep(IReadOnlyList<ShownRecord> Records, long Arrived, long Searched);
 
 /// <summary>
-/// Follows a topic in steps. What a step reads is bounded, however much comes, so that a busy topic costs the cluster
-/// no more than a quiet one.
+/// Tails a topic by polling. Each step reads a bounded number of the newest records, so that tailing a busy topic does
+/// not add more load to the cluster.
 /// </summary>
 public sealed class RecordTail : IAsyncDisposable
 {
@@ -20,7 +20,7 @@ public sealed class RecordTail : IAsyncDisposable
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
-    /// <summary>How many records a step may pass through the filter for each record to show.</summary>
+    /// <summary>With a filter, the number of records that a step may read for each record that it can show.</summary>
     private const int MaxReadsPerMatch = 100;
 
     private const int MaxStepBytes = 8 << 20;
@@ -64,7 +64,7 @@ public sealed class RecordTail : IAsyncDisposable
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
 
-        return new TailStep([], 0, 0);
+        return new TailStep([], Arrived: 0, Searched: 0);
     }
 
     public ValueTask DisposeAsync() => _windows.DisposeAsync();
@@ -74,12 +74,12 @@ public sealed class RecordTail : IAsyncDisposable
         // Read the newest records, and share the budget equally among the partitions that have new ones.
         var readsPerMatch = _query.Filter.IsEmpty ? 1L : MaxReadsPerMatch;
         var budget = Math.Min(_query.MaxRecords * readsPerMatch, (long)(MaxStepBytes / _averageRecordBytes));
-        var share = Math.Max(1, budget / ends.Count);
+        var recordsPerPartition = Math.Max(1, budget / ends.Count);
         var records = new List<ShownRecord>();
         var searched = 0L;
         var bytes = 0L;
         await _windows.ReadAsync(
-            ends.ToDictionary(end => end.Key, end => (Math.Max(_positions[end.Key], end.Value - share), end.Value)),
+            ends.ToDictionary(end => end.Key, end => (Math.Max(_positions[end.Key], end.Value - recordsPerPartition), end.Value)),
             async raw =>
             {
                 var record = await _decoder.DecodeAsync(raw, _query.KeyFormat, _query.ValueFormat, cancellation)

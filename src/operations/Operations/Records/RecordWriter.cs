@@ -11,13 +11,12 @@ using Milena.Schemas.Rules;
 
 namespace Milena.Operations.Records;
 
-/// <summary>Writes records whose keys and values people give as text, or in a form.</summary>
-/// <param name="registry">Null where there is none.</param>
+/// <summary>Encodes and produces records that users enter as text or in a form.</summary>
+/// <param name="registry">The schema registry, if any.</param>
 public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
 {
     /// <summary>
-    /// The newest schema that is registered for a topic's keys or values, under the name that serializers give it by
-    /// default.
+    /// Finds the newest schema under the default subject name, <c>TOPIC-key</c> or <c>TOPIC-value</c>.
     /// </summary>
     /// <returns>Null where there is none.</returns>
     /// <exception cref="RegistryException">The registry does not respond.</exception>
@@ -62,7 +61,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
     /// Whether JSON for Avro is in the form that <see cref="RecordDecoder"/> shows, and not in Avro's JSON encoding.
     /// </param>
     /// <exception cref="FormatException">
-    /// The text is nothing of that format. With a schema, the message begins with the place.
+    /// The text is not valid in that format. With a schema, the message begins with the path of the invalid field.
     /// </exception>
     public static byte[] Encode(string text, PartFormat format, RegisteredSchema? schema = null, bool isShown = false)
     {
@@ -98,15 +97,15 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
         }
     }
 
-    /// <summary>Turns what is in a form into the bytes of a key or value.</summary>
-    /// <returns>Null where something is wrong; the form's values say what.</returns>
+    /// <summary>Encodes a form's input as a key or value.</summary>
+    /// <returns>Null if the input is invalid. <see cref="FormValue.Problem"/> is then set on the invalid values.</returns>
     public static byte[]? Encode(FormValue form, RegisteredSchema schema)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        var places = new Dictionary<string, FormValue>();
+        var valuesByPath = new Dictionary<string, FormValue>();
         using (var writer = new Utf8JsonWriter(buffer))
         {
-            if (!form.TryWrite(writer, "", places))
+            if (!form.TryWrite(writer, "", valuesByPath))
             {
                 return null;
             }
@@ -119,21 +118,21 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
         }
         catch (FormatException e)
         {
-            var (place, problem) = SplitCodecError(e.Message);
-            while (!places.ContainsKey(place))
+            var (path, problem) = SplitCodecError(e.Message);
+            while (!valuesByPath.ContainsKey(path))
             {
                 // The error is inside a value that the form shows as one field. Try its parent.
-                place = place[..Math.Max(0, place.LastIndexOf('/'))];
+                path = path[..Math.Max(0, path.LastIndexOf('/'))];
             }
 
-            places[place].SetError(problem);
+            valuesByPath[path].SetError(problem);
             return null;
         }
     }
 
     /// <param name="key">Null for none.</param>
     /// <param name="value">Null deletes the key in a compacted topic.</param>
-    /// <param name="partition">Null for the one that the key belongs to.</param>
+    /// <param name="partition">The target partition; null to choose it by key.</param>
     /// <exception cref="ClientException">The cluster refuses the record.</exception>
     public async Task<RecordPosition> SendAsync(
         string topic,

@@ -24,7 +24,7 @@ public enum PartFormat
     /// <summary>A big-endian number of 2, 4 or 8 bytes.</summary>
     Integer,
 
-    /// <summary>A big-endian number of 4 or 8 bytes.</summary>
+    /// <summary>A big-endian floating-point number of 4 or 8 bytes.</summary>
     Decimal,
     Hex,
     Base64,
@@ -33,8 +33,8 @@ public enum PartFormat
     Internal,
 }
 
-/// <summary>A record as people read it.</summary>
-/// <param name="Key">Null where it has none.</param>
+/// <summary>A record decoded for display.</summary>
+/// <param name="Key">Null if the record has no key.</param>
 /// <param name="Value">Null for a tombstone.</param>
 /// <param name="Bytes">The size of key, value and headers.</param>
 public sealed record ShownRecord(
@@ -53,7 +53,7 @@ public sealed record ShownRecord(
     /// <summary>Set if the batch is damaged: why the record has neither key nor value.</summary>
     public string? Damage { get; init; }
 
-    /// <summary>Whether a text was cut.</summary>
+    /// <summary>Whether the key, the value or a header was truncated.</summary>
     public bool IsCut => Key is { IsCut: true } || Value is { IsCut: true } || Headers.Any(header => header.IsCut);
 
     internal ShownRecord Cut(int length)
@@ -73,7 +73,7 @@ public sealed record ShownRecord(
 }
 
 /// <summary>A key or value.</summary>
-/// <param name="Text">JSON for all formats with fields.</param>
+/// <param name="Text">The display text. It is JSON for all structured formats.</param>
 public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
 {
     /// <summary>Whether <see cref="Text"/> is JSON, unless it is cut.</summary>
@@ -85,7 +85,7 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
     /// <summary>The id in the registry; null where the data names none.</summary>
     public int? SchemaId { get; init; }
 
-    /// <summary>The record or message that the schema is about.</summary>
+    /// <summary>The name of the schema's record or message type.</summary>
     public string? SchemaName { get; init; }
 
     /// <summary>The window that follows a windowed key; it is not part of <see cref="Text"/>.</summary>
@@ -99,7 +99,7 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
 
     public bool IsCut { get; init; }
 
-    /// <summary>Whether all of it is masked, or some fields.</summary>
+    /// <summary>Whether the data is masked, entirely or in part.</summary>
     public bool IsMasked { get; init; }
 
     /// <summary>
@@ -107,14 +107,14 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
     /// </summary>
     internal string? Hex { get; init; }
 
-    /// <summary>The fields of the schema that the data was read by; null if it was read by none.</summary>
+    /// <summary>The shape of the schema used for decoding; null if no schema was used.</summary>
     internal SchemaShape? Shape { get; init; }
 
-    /// <summary>Whether the data may have a schema, and was not read by it.</summary>
+    /// <summary>Whether the data appears to have a schema but could not be decoded with it.</summary>
     internal bool IsUnread { get; init; }
 
     /// <summary>
-    /// Parses <see cref="Text"/>. Half of an emoji becomes U+FFFD, so that every string of the document can be read.
+    /// Parses <see cref="Text"/>. Unpaired surrogates become U+FFFD, so that every string in the document can be read.
     /// </summary>
     public JsonDocument ParseJson() =>
         JsonDocument.Parse(
@@ -151,7 +151,7 @@ internal static partial class Texts
         !HasControlCharacters(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
 
     /// <summary>
-    /// JSON with emojis as themselves, so that people can read and search them. System.Text.Json always escapes them.
+    /// Converts JSON to a string and unescapes emojis, which System.Text.Json always escapes, to make them searchable.
     /// </summary>
     public static string OfJson(ReadOnlySpan<byte> json) =>
         Escapes()
@@ -159,6 +159,7 @@ internal static partial class Texts
                 Encoding.UTF8.GetString(json),
                 escape => escape.Length > 2 ? Regex.Unescape(escape.Value) : escape.Value);
 
+    /// <summary>Matches an escaped backslash (to skip it), or an escaped surrogate pair.</summary>
     [GeneratedRegex(@"\\\\|\\uD[89AB][0-9A-F]{2}\\uD[C-F][0-9A-F]{2}")]
     private static partial Regex Escapes();
 

@@ -15,14 +15,14 @@ public sealed record SizeStatistics(long Mean, int Median, int Largest)
     }
 }
 
-/// <summary>What the newest records of a topic are like.</summary>
-/// <param name="Records">How many were looked at.</param>
-/// <param name="IsAll">Whether the topic has no others.</param>
+/// <summary>Statistics about a sample of a topic's newest records.</summary>
+/// <param name="Records">The number of records in the sample.</param>
+/// <param name="IsAll">Whether the sample covers the whole topic.</param>
 /// <param name="Tombstones">Records without a value.</param>
 /// <param name="DistinctKeys">How many different keys they have; null if keys are masked.</param>
 /// <param name="FrequentKeys">Keys that several records have, the most frequent first.</param>
-/// <param name="Formats">What the values are, the most frequent first.</param>
-/// <param name="Partitions">How many of the records lie in each partition that has some.</param>
+/// <param name="Formats">The value formats with their counts, most frequent first.</param>
+/// <param name="Partitions">The number of sampled records in each partition that has any.</param>
 public sealed record TopicStatistics(
     int Records,
     bool IsAll,

@@ -8,7 +8,7 @@ namespace Milena.Operations.Records;
 /// <summary>Reads offset ranges of partitions. Repeated calls reuse the same connections.</summary>
 /// <param name="readCommitted">Whether records of aborted transactions are left out.</param>
 /// <param name="reportsDeleted">
-/// Whether a record stands for each range that is deleted before it is read. If not, such a range is skipped.
+/// Whether to return a placeholder record for each range that is deleted before it is read, instead of skipping it.
 /// </param>
 public sealed class WindowReader(
     MilenaClient client, string topic, int partitions, bool readCommitted = false, bool reportsDeleted = false)
@@ -124,11 +124,11 @@ public sealed class WindowReader(
     /// <returns>Empty when the ranges hold no more records.</returns>
     private async ValueTask<IReadOnlyList<RawRecord>> ReadNextBatchAsync(CancellationToken cancellation)
     {
-        using var noMore = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var next = _consumer.NextBatchAsync(noMore.Token).AsTask();
+        using var fetchCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var next = _consumer.NextBatchAsync(fetchCancellation.Token).AsTask();
         while (!next.IsCompleted)
         {
-            var completed = await Task.WhenAny(next, Task.Delay(PositionCheckInterval, noMore.Token))
+            var completed = await Task.WhenAny(next, Task.Delay(PositionCheckInterval, fetchCancellation.Token))
                 .ConfigureAwait(ServiceThreads.IsCurrent);
             if (completed == next)
             {
@@ -137,7 +137,7 @@ public sealed class WindowReader(
 
             if (_openRanges.All(pair => HasPassed(pair.Key, pair.Value)))
             {
-                await noMore.CancelAsync().ConfigureAwait(ServiceThreads.IsCurrent);
+                await fetchCancellation.CancelAsync().ConfigureAwait(ServiceThreads.IsCurrent);
             }
         }
 
@@ -155,8 +155,8 @@ public sealed class WindowReader(
         }
         catch (UnreadableRecordException e)
         {
-            // Go on after the damaged batch, which would otherwise be fetched forever. Callers must report the record
-            // that stands for it.
+            // Skip the damaged batch, which would otherwise be fetched forever. Return a placeholder record for it,
+            // which callers must report.
             _consumer.Seek(e.Partition, e.NextOffset);
             return
             [
@@ -168,14 +168,14 @@ public sealed class WindowReader(
         }
     }
 
-    /// <summary>Goes on where the log was truncated, or else where it starts now.</summary>
+    /// <summary>Resumes at the truncation point if the log was truncated, or else at the new log start offset.</summary>
     private async Task<IReadOnlyList<RawRecord>> ResumeAfterLostOffsetAsync(
         OffsetLostException lost, CancellationToken cancellation)
     {
         long next;
         if (lost.EndOffset is { } end)
         {
-            // The seek drops the records that were fetched ahead, so it must not pass them.
+            // Seeking discards prefetched records, so do not seek beyond the current position.
             next = Math.Min(end, _consumer.Position(lost.Partition) ?? end);
         }
         else

@@ -7,7 +7,7 @@ using Milena.Schemas;
 namespace Milena.Operations.Records.Shapes;
 
 /// <summary>
-/// Converts between numbers and the decimals of Protobuf and JSON Schema, which have their digits as bytes in Base64.
+/// Converts between JSON numbers and the Protobuf and JSON Schema decimals that store their unscaled value in Base64.
 /// </summary>
 internal static class Base64Decimals
 {
@@ -15,7 +15,7 @@ internal static class Base64Decimals
 
     private static readonly ConditionalWeakTable<RegisteredSchema, SchemaShape> Shapes = [];
 
-    /// <exception cref="JsonException">The schema has decimals, and the data is no JSON.</exception>
+    /// <exception cref="JsonException">The schema has decimals, and the data is not valid JSON.</exception>
     public static ReadOnlySpan<byte> ToNumbers(ReadOnlySpan<byte> json, SchemaShape shape)
     {
         if (!shape.HasDecimals)
@@ -30,7 +30,7 @@ internal static class Base64Decimals
     }
 
     /// <summary>
-    /// Turns numbers into the decimal messages of a Protobuf schema, so that what is shown can be written again.
+    /// Converts JSON numbers back to Protobuf decimal messages, so that a displayed record can be produced again.
     /// </summary>
     /// <returns>Null if there is no such number.</returns>
     public static JsonDocument? ToMessages(JsonElement json, RegisteredSchema schema)
@@ -58,7 +58,7 @@ internal static class Base64Decimals
         }
         catch (InvalidOperationException)
         {
-            // A string is invalid. The codec refuses it, and names its place.
+            // The JSON contains an invalid string. Leave it to the codec, which reports the error with its path.
             return null;
         }
     }

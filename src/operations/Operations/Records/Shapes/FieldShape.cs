@@ -1,14 +1,14 @@
 namespace Milena.Operations.Records.Shapes;
 
 /// <summary>
-/// What a schema says about one place in the JSON of a record. Shapes form a graph, because a type may contain itself.
+/// The schema information for one location in a record's JSON. Shapes form a graph, because types can be recursive.
 /// </summary>
 internal sealed class FieldShape
 {
     private FieldShape[]? _all;
 
     /// <summary>
-    /// The shapes that can hold at the same place: a field's type, the branches of a union, the items of an array.
+    /// Other shapes that apply at the same location: a field's type, the branches of a union, or the items of an array.
     /// </summary>
     public List<FieldShape> Same { get; } = [];
 
@@ -19,7 +19,7 @@ internal sealed class FieldShape
 
     public List<string> Tags { get; } = [];
 
-    /// <summary>Whether only the data says what is here, so that its fields can have any tag.</summary>
+    /// <summary>Whether this is a Protobuf Any. Its type is known only from the data, so it may contain any tag.</summary>
     public bool IsAny { get; set; }
 
     /// <summary>Whether a JSON Schema allows a plain string here.</summary>
@@ -30,7 +30,7 @@ internal sealed class FieldShape
     /// </summary>
     public int? DecimalScale { get; set; }
 
-    /// <summary>This shape, and all that <see cref="Same"/> leads to.</summary>
+    /// <summary>This shape and all shapes reachable through <see cref="Same"/>.</summary>
     public FieldShape[] All => _all ??= CollectReachableShapes();
 
     private FieldShape[] CollectReachableShapes()
@@ -39,11 +39,11 @@ internal sealed class FieldShape
         var pending = new Stack<FieldShape>([this]);
         while (pending.TryPop(out var shape))
         {
-            foreach (var same in shape.Same)
+            foreach (var coLocated in shape.Same)
             {
-                if (all.Add(same))
+                if (all.Add(coLocated))
                 {
-                    pending.Push(same);
+                    pending.Push(coLocated);
                 }
             }
         }

@@ -4,12 +4,12 @@ using System.Text.Json;
 
 namespace Milena.Operations.Records.Shapes;
 
-/// <summary>A place in the JSON of a key or value, with what its schemas say about it.</summary>
-/// <param name="Parent">Null at the top.</param>
-/// <param name="Name">Null for an item of an array, and at the top.</param>
+/// <summary>A location in the JSON of a key or value, with the schema shapes that apply there.</summary>
+/// <param name="Parent">The enclosing location; null for the root.</param>
+/// <param name="Name">The property name; null for an array item and for the root.</param>
 internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Index, FieldShape[] Shapes)
 {
-    /// <summary>As the metadata of a JSON Schema names it: <c>$.items[0].price</c>.</summary>
+    /// <summary>The path in the notation of JSON Schema metadata, such as <c>$.items[0].price</c>.</summary>
     public string Path => this switch
     {
         { Parent: null } => "$",
@@ -17,9 +17,9 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
         _ => $"{Parent.Path}.{Name}",
     };
 
-    /// <summary>Copies JSON, with other values at some places.</summary>
+    /// <summary>Copies a JSON value, replacing selected values within it.</summary>
     /// <param name="replace">
-    /// Returns the JSON that takes the place of a value, or null to keep the value and look into it.
+    /// Returns the replacement JSON for a value, or null to keep the value and visit its children.
     /// </param>
     /// <returns>Empty if nothing was replaced.</returns>
     public static ReadOnlyMemory<byte> Rewrite(
@@ -30,7 +30,7 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
         using (var writer = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
             CopyValue(
-                new JsonLocation(null, null, 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, writer);
+                new JsonLocation(Parent: null, Name: null, Index: 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, writer);
         }
 
         return isChanged ? buffer.WrittenMemory : default;

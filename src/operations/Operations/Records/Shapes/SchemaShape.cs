@@ -4,7 +4,7 @@ using Milena.Schemas;
 namespace Milena.Operations.Records.Shapes;
 
 /// <summary>
-/// The fields of an Avro, Protobuf or JSON schema in one form, with their tags. Safe for several threads.
+/// A format-independent view of the fields and tags of an Avro, Protobuf or JSON schema. Thread-safe.
 /// </summary>
 internal sealed class SchemaShape
 {
@@ -65,6 +65,7 @@ internal sealed class SchemaShape
     /// </summary>
     public SchemaRules? PathTags { get; }
 
+    /// <summary>Whether the schema contains a Protobuf Any.</summary>
     public bool HasAny { get; }
 
     public bool HasDecimals { get; }
@@ -175,7 +176,7 @@ internal sealed class SchemaShape
             shape.DecimalScale = scale;
         }
 
-        JsonData?[] same =
+        JsonData?[] subschemas =
         [
             document.FindReferenceTarget(json),
             document.FindDynamicTarget(json),
@@ -183,12 +184,12 @@ internal sealed class SchemaShape
                 .SelectMany(data => data is { Kind: JsonKind.Array } ? data.Items : [data!]),
             .. GetSubschemas("dependentSchemas").Concat(GetSubschemas("dependencies")),
         ];
-        shape.Same.AddRange(same.OfType<JsonData>().Select(GetOrAddShape));
-        // Patterns are not evaluated: the schema of a pattern counts for every member.
+        shape.Same.AddRange(subschemas.OfType<JsonData>().Select(GetOrAddShape));
+        // The patterns are not evaluated. Each pattern's schema is assumed to apply to every member.
         shape.Same.AddRange(
             GetSubschemas("patternProperties").Select(member => new FieldShape { Others = GetOrAddShape(member) }));
-        shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } others
-            ? GetOrAddShape(others)
+        shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } additionalProperties
+            ? GetOrAddShape(additionalProperties)
             : null;
         foreach (var (name, member) in json["properties"]?.Members ?? [])
         {
