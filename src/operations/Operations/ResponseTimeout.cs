@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Operations;
 
-/// <summary>The short timeouts after which a command, a page or a mirror goes on without a server's response.</summary>
+/// <summary>Short timeouts after which a command, console page or mirror stops waiting for a server.</summary>
 /// <remarks>
 /// The runtime option <see cref="MinSecondsOption"/> lengthens all of them, for a process that shares its machine with
 /// heavy work.

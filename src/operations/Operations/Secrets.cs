@@ -15,8 +15,7 @@ public sealed class Secrets
         Redactor.IsSecret(name, value, isDeclared);
 
     /// <summary>
-    /// The secrets among the parameters of a schema's rules, or among the properties of its metadata, which rules fall
-    /// back on.
+    /// Finds the secrets in a schema's rule parameters and in its metadata properties, which rules use as defaults.
     /// </summary>
     /// <param name="json">The rule set or the metadata; null for none.</param>
     public static IEnumerable<string> InSchemaPart(string? json)

@@ -1,14 +1,14 @@
 namespace Milena.Operations.Schemas;
 
-/// <summary>A line of two texts side by side.</summary>
+/// <summary>One row of a side-by-side diff.</summary>
 /// <param name="Old">
-/// The number of the line in the old text, counted from 0; null where only the new one has it.
+/// The zero-based line number in the old text; null for an added line.
 /// </param>
-/// <param name="New">As <paramref name="Old"/>.</param>
-/// <param name="IsSame">False for lines that differ, also where they stand side by side.</param>
+/// <param name="New">The zero-based line number in the new text; null for a removed line.</param>
+/// <param name="IsSame">True if the line is unchanged.</param>
 public readonly record struct ComparedLine(int? Old, int? New, bool IsSame);
 
-/// <summary>Sets two texts side by side, so that the lines which both have are next to each other.</summary>
+/// <summary>Computes a side-by-side diff of two texts, in which common lines are aligned.</summary>
 public static class LineComparison
 {
     /// <summary>
@@ -34,27 +34,27 @@ public static class LineComparison
         }
 
         var lines = new List<ComparedLine>();
-        lines.AddRange(Enumerable.Range(0, prefixLength).Select(line => new ComparedLine(line, line, true)));
+        lines.AddRange(Enumerable.Range(0, prefixLength).Select(line => new ComparedLine(line, line, IsSame: true)));
         AlignDifferingLines(
             lines, old, now, (prefixLength, old.Count - suffixLength), (prefixLength, now.Count - suffixLength));
         lines.AddRange(
             Enumerable.Range(0, suffixLength)
                 .Select(
-                    line => new ComparedLine(old.Count - suffixLength + line, now.Count - suffixLength + line, true)));
+                    line => new ComparedLine(old.Count - suffixLength + line, now.Count - suffixLength + line, IsSame: true)));
         return lines;
     }
 
     private static void AlignDifferingLines(
         List<ComparedLine> lines,
-        IReadOnlyList<string> old,
-        IReadOnlyList<string> now,
+        IReadOnlyList<string> oldLines,
+        IReadOnlyList<string> newLines,
         (int From, int To) left,
         (int From, int To) right)
     {
         var height = left.To - left.From;
         var width = right.To - right.From;
         var fitsInMemory = (long)(height + 1) * (width + 1) <= MaxPairs;
-        var common = fitsInMemory ? MeasureCommonSubsequences(old, now, left, right) : null;
+        var common = fitsInMemory ? MeasureCommonSubsequences(oldLines, newLines, left, right) : null;
 
         var removed = new Queue<int>();
         var added = new Queue<int>();
@@ -65,7 +65,7 @@ public static class LineComparison
             if (common is not null && IsSameLine())
             {
                 FlushChanges();
-                lines.Add(new ComparedLine(left.From + i, right.From + j, true));
+                lines.Add(new ComparedLine(left.From + i, right.From + j, IsSame: true));
                 i++;
                 j++;
             }
@@ -83,7 +83,7 @@ public static class LineComparison
 
         FlushChanges();
 
-        bool IsSameLine() => i < height && j < width && old[left.From + i] == now[right.From + j];
+        bool IsSameLine() => i < height && j < width && oldLines[left.From + i] == newLines[right.From + j];
 
         bool IsRemovalNext()
         {
@@ -95,21 +95,21 @@ public static class LineComparison
             return j == width || common is null || common[i + 1, j] >= common[i, j + 1];
         }
 
-        // A changed line stands beside what it became.
+        // Pairs removed lines with added lines, so that a changed line appears beside its replacement.
         void FlushChanges()
         {
             while (removed.Count + added.Count > 0)
             {
                 int? oldLine = removed.Count > 0 ? removed.Dequeue() : null;
                 int? newLine = added.Count > 0 ? added.Dequeue() : null;
-                lines.Add(new ComparedLine(oldLine, newLine, false));
+                lines.Add(new ComparedLine(oldLine, newLine, IsSame: false));
             }
         }
     }
 
     /// <returns>At [i, j], the length of the longest common subsequence of the lines from i and from j.</returns>
     private static int[,] MeasureCommonSubsequences(
-        IReadOnlyList<string> old, IReadOnlyList<string> now, (int From, int To) left, (int From, int To) right)
+        IReadOnlyList<string> oldLines, IReadOnlyList<string> newLines, (int From, int To) left, (int From, int To) right)
     {
         var height = left.To - left.From;
         var width = right.To - right.From;
@@ -118,7 +118,7 @@ public static class LineComparison
         {
             for (var j = width - 1; j >= 0; j--)
             {
-                var isSame = old[left.From + i] == now[right.From + j];
+                var isSame = oldLines[left.From + i] == newLines[right.From + j];
                 common[i, j] = isSame ? common[i + 1, j + 1] + 1 : Math.Max(common[i + 1, j], common[i, j + 1]);
             }
         }

@@ -1,6 +1,6 @@
 namespace Milena.Operations.Schemas;
 
-/// <summary>A setting that a subject has of its own, from its context, or from all contexts.</summary>
+/// <summary>A registry setting that is set on a subject, or inherited from its context or the global level.</summary>
 public sealed class RegistrySetting
 {
     public const string ReadWrite = "READWRITE";
@@ -21,23 +21,24 @@ public sealed class RegistrySetting
         "compatibilityLevel",
         ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"]);
 
-    /// <summary>Whether schemas can be registered, and whether they bring their ids along.</summary>
+    /// <summary>Whether schemas can be registered, and whether they are imported with their existing ids.</summary>
     public static RegistrySetting Mode { get; } = new("mode", "mode", "mode", [ReadWrite, "READONLY", Import]);
 
-    /// <summary>As the registry names them, the default first.</summary>
+    /// <summary>The valid values. The first is the default.</summary>
     public IReadOnlyList<string> Values { get; }
 
     internal string Path { get; }
 
-    /// <summary>Its name in requests.</summary>
+    /// <summary>The setting's JSON property name in requests.</summary>
     internal string Asked { get; }
 
-    /// <summary>Its name in responses.</summary>
+    /// <summary>The setting's JSON property name in responses.</summary>
     public string Responded { get; }
 }
 
 /// <summary>
-/// Contexts keep subjects and ids apart. A subject outside the default context is written <c>:.context:subject</c>.
+/// Helpers for schema contexts, which are namespaces for subjects and ids. A subject outside the default context is
+/// written <c>:.context:subject</c>.
 /// </summary>
 public static class SchemaContexts
 {
@@ -45,12 +46,12 @@ public static class SchemaContexts
 
     public static string Of(string subject) => subject.Split(':', 3) is ["", ['.', ..] context, _] ? context : Default;
 
-    /// <summary>The full name of a subject in a context. A name that has a context of its own keeps it.</summary>
+    /// <summary>Qualifies a subject name with a context, unless the name is already qualified.</summary>
     public static string Within(string context, string subject) =>
         subject.StartsWith(":.", StringComparison.Ordinal) ? subject : LevelOf(context) + subject;
 
     /// <summary>
-    /// The name under which a context has its settings, and with which the names of its subjects begin.
+    /// Returns a context's subject prefix, which is also the name used to address the context's settings.
     /// </summary>
     /// <param name="context">With or without its leading dot; null for all contexts.</param>
     public static string LevelOf(string? context) => context switch

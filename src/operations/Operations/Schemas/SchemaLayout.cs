@@ -35,9 +35,9 @@ public static class SchemaLayout
         }
     }
 
-    /// <summary>The line of a schema's text that a path leads to, or the nearest above it.</summary>
+    /// <summary>Finds the line of the schema element at a path, or of its nearest existing ancestor.</summary>
     /// <param name="path">See <see cref="SchemaProblem.Path"/>.</param>
-    /// <returns>Counts from 0; null where not even the first step is there.</returns>
+    /// <returns>The zero-based line number; null if the first path segment does not exist.</returns>
     public static int? FindLine(string type, string text, string path) =>
         SchemaLocator.FindLine(type == Protobuf, text, path);
 }

@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Schemas;
 
-/// <summary>Reads what registries write about incompatible schemas.</summary>
+/// <summary>Parses a registry's messages about incompatible schemas.</summary>
 public static class SchemaProblems
 {
     public static IReadOnlyList<SchemaProblem> Read(IEnumerable<string> messages) =>

@@ -4,8 +4,8 @@ namespace Milena.Operations.Schemas;
 
 /// <summary>A subject in a list.</summary>
 /// <param name="Type">AVRO, JSON or PROTOBUF.</param>
-/// <param name="Versions">How many there are.</param>
-/// <param name="Latest">The number of the last one.</param>
+/// <param name="Versions">The number of versions.</param>
+/// <param name="Latest">The latest version number.</param>
 public sealed record SubjectSummary(
     string Subject, string Type, int Versions, int Latest, SettingValue Compatibility, SettingValue Mode);
 
@@ -13,22 +13,23 @@ public sealed record SubjectSummary(
 public sealed record SubjectPage(IReadOnlyList<SubjectSummary> Subjects, int Total);
 
 /// <summary>The value of a <see cref="RegistrySetting"/> for a subject or a context.</summary>
+/// <param name="InForce">The effective value, which may be inherited.</param>
 /// <param name="Own">
-/// Null where it follows the next wider level. The registry does not tell that of the default context and of all
-/// contexts.
+/// The value set at this level; null if it is inherited. The registry does not report this distinction for the default
+/// context and the global level.
 /// </param>
 public sealed record SettingValue(string InForce, string? Own);
 
 /// <summary>A version of a subject.</summary>
-/// <param name="Text">As it was registered. <see cref="SchemaLayout"/> makes it readable.</param>
+/// <param name="Text">The schema text as registered. Use <see cref="SchemaLayout"/> to format it.</param>
 public sealed record SubjectVersion(
     string Subject, int Version, int Id, string Type, string Text, IReadOnlyList<SchemaReference> References);
 
 /// <summary>A reason why a registry rejects a schema.</summary>
-/// <param name="Reason">In the registry's words.</param>
+/// <param name="Reason">The registry's message.</param>
 /// <param name="Path">
-/// Where in a schema, as the registry names places: <c>/fields/1</c>, <c>#/properties/id</c>, <c>#/User/2</c>; null
-/// where it does not say.
+/// The location in the registry's notation, such as <c>/fields/1</c>, <c>#/properties/id</c> or <c>#/User/2</c>; null if
+/// the registry gives none.
 /// </param>
-/// <param name="IsInNew">Whether the path is one of the new schema, and not of the registered one.</param>
+/// <param name="IsInNew">True if the path refers to the new schema; false for the registered schema.</param>
 public sealed record SchemaProblem(string Reason, string? Path, bool IsInNew);

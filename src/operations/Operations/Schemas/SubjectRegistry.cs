@@ -112,7 +112,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             {
                 return
                 [
-                    new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true),
+                    new SchemaProblem("The schema is not compatible, and the registry does not say why.", Path: null, IsInNew: true),
                 ];
             }
 
@@ -121,7 +121,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         catch (ServiceException e) when (e.Code is 422 or (>= 42200 and < 42300))
         {
             // The schema is invalid.
-            return [new SchemaProblem(e.Message, null, true)];
+            return [new SchemaProblem(e.Message, Path: null, IsInNew: true)];
         }
     }
 
@@ -165,14 +165,15 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     }
 
     /// <param name="level">As in <see cref="GetAsync"/>.</param>
-    /// <param name="value">One of the setting's values; null to follow the next wider level.</param>
+    /// <param name="value">One of the setting's values; null to inherit from the parent level.</param>
     public async Task SetAsync(
         RegistrySetting setting, string level, string? value, CancellationToken cancellation = default)
     {
         var path = BuildSettingPath(setting, level);
         if (value is null)
         {
-            // DELETE removes all settings of the level, also its rules and metadata, so use it only for the last one.
+            // DELETE removes all settings at this level, including rules and metadata. Use it only if this setting is
+            // the only one; otherwise PUT a null value below.
             var ownSettings = await GetOwnSettingsAsync(setting, level, cancellation).ConfigureAwait(false);
             if (ownSettings is null or { Count: <= 1 })
             {
@@ -185,8 +186,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             }
         }
 
-        // Without force, IMPORT is refused where there are schemas, and erases those that were deleted softly, which
-        // records may still need.
+        // Without force, switching to IMPORT fails if schemas exist. It also permanently erases soft-deleted schemas,
+        // which records may still need.
         if (value == RegistrySetting.Import)
         {
             path += "?force=true";

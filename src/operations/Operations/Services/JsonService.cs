@@ -5,14 +5,14 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Operations.Services;
 
-/// <summary>An HTTP service that responds in JSON, as schema registries and workers for connectors do.</summary>
-/// <param name="name">For messages: "The schema registry".</param>
+/// <summary>A client for a JSON HTTP service, such as a schema registry or a Connect worker.</summary>
+/// <param name="name">The service's name in error messages, such as "The schema registry".</param>
 /// <param name="mediaType">The media type of requests.</param>
 public sealed class JsonService(HttpClient http, Uri address, string name, string mediaType)
 {
     private readonly Uri _address = new(address.AbsoluteUri.TrimEnd('/') + "/");
 
-    /// <param name="path">Below the service's address, with its names encoded.</param>
+    /// <param name="path">The URL-encoded path, relative to the service's address.</param>
     /// <param name="body">Null for none.</param>
     /// <returns>Null where the response has no body.</returns>
     /// <exception cref="ServiceException">The service refuses.</exception>

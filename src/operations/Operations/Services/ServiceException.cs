@@ -1,9 +1,8 @@
 namespace Milena.Operations.Services;
 
-/// <summary>A service of the cluster refused a request. The message is the service's own.</summary>
+/// <summary>Thrown when an HTTP service rejects a request. The message comes from the service.</summary>
 /// <param name="code">
-/// As the service numbers it, such as 40401 of a schema registry for an unknown subject; else the status of the
-/// response.
+/// The service's error code, such as the registry's 40401 for an unknown subject; otherwise the HTTP status.
 /// </param>
 public sealed class ServiceException(int code, string message) : InvalidOperationException(message)
 {

@@ -2,10 +2,10 @@ using System.Text.Json;
 
 namespace Milena.Operations.Sql;
 
-/// <summary>Finds columns that fit all of some JSON objects.</summary>
+/// <summary>Infers SQL columns from a sample of JSON objects.</summary>
 internal static class JsonColumns
 {
-    /// <summary>An object with more fields has data in their names, such as ids.</summary>
+    /// <summary>An object with more fields than this is assumed to be a map keyed by data, such as ids.</summary>
     private const int MaxFields = 200;
 
     private const int MaxLevels = 8;
@@ -28,17 +28,17 @@ internal static class JsonColumns
     {
         foreach (var sameName in fields.GroupBy(field => field.Key.ToUpperInvariant()))
         {
-            // Names in upper case can be typed without quotes. Fields that would then share a name keep their own.
-            var isFolded = sameName.Count() == 1 && !reservedNames.Contains(sameName.Key);
+            // Convert names to upper case so that they can be typed without quotes, unless that causes a collision.
+            var canUseUpperCase = sameName.Count() == 1 && !reservedNames.Contains(sameName.Key);
             foreach (var field in sameName.Where(field => !reservedNames.Contains(field.Key)))
             {
-                var name = isFolded ? sameName.Key : field.Key;
+                var name = canUseUpperCase ? sameName.Key : field.Key;
                 yield return $"`{name.Replace("`", "``", StringComparison.Ordinal)}` {InferType(field, level)}";
             }
         }
     }
 
-    /// <summary>A STRING takes any JSON, so it is the type of all that is mixed or unknown.</summary>
+    /// <summary>Infers a SQL type. Mixed or unknown types become STRING, which accepts any JSON.</summary>
     private static string InferType(IEnumerable<JsonElement> samples, int level)
     {
         var values = samples.Where(value => value.ValueKind != JsonValueKind.Null).ToList();

@@ -8,25 +8,25 @@ namespace Milena.Operations.Sql;
 /// thread-safe.
 /// </summary>
 /// <remarks>
-/// Offsets cover all nodes, and ksqlDB has them too. Transaction markers and compacted records count as read.
+/// Committed offsets cover all nodes and also work with ksqlDB. Transaction markers and compacted records count as read.
 /// </remarks>
 public sealed class QueryRates(TimeProvider time)
 {
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
-    /// <summary>Two commits at the default interval.</summary>
+    /// <summary>The minimum sampling time, which covers two commits at the default commit interval.</summary>
     private static readonly TimeSpan MinSpan = TimeSpan.FromSeconds(4);
 
     private Dictionary<string, List<Sample>> _samples = [];
 
-    /// <param name="lags">By the groups of the queries.</param>
-    /// <returns>By query id. A query is missing until it has been sampled for long enough.</returns>
+    /// <param name="lags">The lags of the queries' consumer groups, by group id.</param>
+    /// <returns>The rates by query id. A query is omitted until it has been sampled for long enough.</returns>
     public IReadOnlyDictionary<string, double> Update(SqlCatalog catalog, IReadOnlyDictionary<string, GroupLag> lags)
     {
         var now = time.GetTimestamp();
         var topics = catalog.Sources.ToLookup(source => source.Name, source => source.Topic);
         var rates = new Dictionary<string, double>();
-        var kept = new Dictionary<string, List<Sample>>();
+        var retainedSamples = new Dictionary<string, List<Sample>>();
         foreach (var query in catalog.Queries)
         {
             if (query.State == "PAUSED")
@@ -35,14 +35,14 @@ public sealed class QueryRates(TimeProvider time)
             }
             else if (lags.GetValueOrDefault(query.Group ?? "") is { Partitions.Count: > 0 } lag)
             {
-                // A repartition topic would count each record again.
+                // Count only input topics. Including repartition topics would count records twice.
                 var inputs = query.Reads.SelectMany(name => topics[name]).ToHashSet();
                 var offsets = lag.Partitions.Where(read => inputs.Contains(read.Partition.Topic))
                     .ToDictionary(read => read.Partition, read => read.Committed);
                 var samples = _samples.GetValueOrDefault(query.Id, [])
                     .FindAll(sample => time.GetElapsedTime(sample.At, now) <= Window);
                 samples.Add(new Sample(now, offsets));
-                kept[query.Id] = samples;
+                retainedSamples[query.Id] = samples;
                 var span = time.GetElapsedTime(samples[0].At, now);
                 if (span >= MinSpan)
                 {
@@ -51,11 +51,11 @@ public sealed class QueryRates(TimeProvider time)
             }
         }
 
-        _samples = kept;
+        _samples = retainedSamples;
         return rates;
     }
 
-    /// <summary>The first commit of a partition does not say where reading began, so it counts nothing.</summary>
+    /// <summary>Sums the offset increases. A partition's first commit counts as 0, because its start is unknown.</summary>
     private static long CountRecordsBetween(Sample older, Sample newer) =>
         newer.Offsets.Sum(
             offset => Math.Max(0, offset.Value - older.Offsets.GetValueOrDefault(offset.Key, offset.Value)));

@@ -18,7 +18,7 @@ public enum ResultFormat
 /// <summary>Writes the rows of a statement as a file of bounded size.</summary>
 public sealed partial class ResultFile
 {
-    /// <summary>No row begins beyond this size, because the node and the browser keep the file in memory.</summary>
+    /// <summary>No more rows are added at this size, because the node and the browser hold the file in memory.</summary>
     public const int MaxBytes = 16_000_000;
 
     private readonly Stream _output;
@@ -33,7 +33,7 @@ public sealed partial class ResultFile
         _columns = columns;
         foreach (var column in columns)
         {
-            // Readers of JSON keep only one of two members with the same name.
+            // Make duplicate column names unique, because JSON parsers keep only one property per name.
             var member = ToJsonString(column.Name);
             for (var number = 2; _members.Contains(member); number++)
             {
@@ -56,12 +56,12 @@ public sealed partial class ResultFile
 
     public long Rows { get; private set; }
 
-    /// <summary>Whether the result has more rows, or may get more.</summary>
+    /// <summary>Whether the file is incomplete: the result has more rows, or may still produce more.</summary>
     public bool LacksRows { get; private set; }
 
     public bool HasCutValues { get; private set; }
 
-    /// <param name="maxLength">A longer value has been cut.</param>
+    /// <param name="maxLength">Values longer than this are treated as already truncated.</param>
     /// <returns>False if the file is full.</returns>
     internal bool TryAdd(IReadOnlyList<string?> row, int maxLength = int.MaxValue)
     {
@@ -133,7 +133,8 @@ public sealed partial class ResultFile
     private void Write(string text) => _output.Write(Encoding.UTF8.GetBytes(text));
 
     /// <summary>
-    /// Text that a spreadsheet would change although it is quoted: 007, +4930, 1.10, 12E3, a long id, or -Infinity.
+    /// Matches text that a spreadsheet would alter by parsing it as a number even in quotes: 007, +4930, 1.10, 12E3, a
+    /// long id, or -Infinity.
     /// </summary>
     [GeneratedRegex(
         @"^(-?0\d+|\+[\d.]+|-?\d*\.\d*0|[+-]?[\d.]+E[+-]?\d+|-?\d{12,}|[+-](Infinity|NaN))\z", RegexOptions.IgnoreCase)]

@@ -23,10 +23,10 @@ public sealed record CatalogSource(
 
 /// <summary>A persistent query: it runs on the servers until it is terminated.</summary>
 /// <param name="State">Such as <c>RUNNING</c>, <c>PAUSED</c> or <c>ERROR</c>.</param>
-/// <param name="Reads">Names of streams and tables.</param>
-/// <param name="Writes">As <paramref name="Reads"/>.</param>
-/// <param name="Group">The consumer group that it reads with.</param>
-/// <param name="Failure">Why it failed last; null if it has not.</param>
+/// <param name="Reads">The streams and tables that the query reads.</param>
+/// <param name="Writes">The streams and tables that the query writes.</param>
+/// <param name="Group">The query's consumer group.</param>
+/// <param name="Failure">The query's most recent failure, if any.</param>
 public sealed record CatalogQuery(
     string Id,
     string Statement,
@@ -41,10 +41,10 @@ public sealed record CatalogQuery(
     /// <summary>Why its state is <c>RETRYING</c>, <c>STALLED</c> or <c>UNKNOWN</c>; otherwise null.</summary>
     public string? Reason { get; init; }
 
-    /// <summary>The records that it has dropped on all nodes; null for none, and from ksqlDB.</summary>
+    /// <summary>The records that the query dropped on all nodes, if any. Always null for ksqlDB.</summary>
     public DropReport? Dropped { get; init; }
 
-    /// <summary>The settings in which it differs from the server.</summary>
+    /// <summary>The server settings that the query overrides.</summary>
     public IReadOnlyDictionary<string, string> Settings { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 }
 
@@ -160,7 +160,7 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
         return settings.EnumerateObject().ToDictionary(setting => setting.Name, setting => setting.Value.ToString());
     }
 
-    /// <summary>Servers call a paused query RUNNING, as ksqlDB does. Only its states by node say more.</summary>
+    /// <summary>Checks the per-node states, because the overall state of a paused query is RUNNING, as in ksqlDB.</summary>
     private static bool IsPaused(JsonElement query) =>
         ResponseParser.GetPropertyOrDefault(query, "ksqlHostQueryStatus") is { ValueKind: JsonValueKind.Object } nodes
             && nodes.EnumerateObject().Any(node => node.Value.ValueEquals("PAUSED"));

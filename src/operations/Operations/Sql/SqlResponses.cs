@@ -5,12 +5,12 @@ using Milena.Platform;
 
 namespace Milena.Operations.Sql;
 
-/// <summary>Results of statements that are no queries, as tables and sentences.</summary>
+/// <summary>Converts the results of non-query statements to tables and messages.</summary>
 internal static class SqlResponses
 {
     private static readonly string[] DescriptionMembers = ["sourceDescription", "queryDescription"];
 
-    /// <returns>Null where the result has none.</returns>
+    /// <returns>Null if the result has no tabular content.</returns>
     public static (IReadOnlyList<SqlColumn> Columns, IReadOnlyList<IReadOnlyList<string?>> Rows)? TableOf(
         SqlResult result)
     {
@@ -47,7 +47,7 @@ internal static class SqlResponses
         return null;
     }
 
-    /// <summary>What the server says, with its warnings.</summary>
+    /// <summary>Returns the server's message, followed by any warnings.</summary>
     public static string? MessageOf(SqlResult result)
     {
         var sentences = WarningsOf(result).Prepend(result.Message ?? "");
@@ -82,8 +82,8 @@ internal static class SqlResponses
         return serverWarnings.Concat(queryWarnings);
     }
 
-    /// <summary>What Milena's server adds to a query or connector that ksqlDB's members call RUNNING.</summary>
-    /// <returns>Null if those members say all.</returns>
+    /// <summary>Reads Milena's <c>health</c> extension, which refines a query's or connector's RUNNING state.</summary>
+    /// <returns>Null if the extension is absent.</returns>
     public static (string State, string Reason)? HealthOf(JsonElement work)
     {
         if (ResponseParser.GetPropertyOrDefault(work, "health") is not { ValueKind: JsonValueKind.Object } health)
@@ -94,7 +94,7 @@ internal static class SqlResponses
         return (ResponseParser.GetText(health, "state"), ResponseParser.GetText(health, "reason"));
     }
 
-    /// <summary>A member as people are shown it: the state of <see cref="HealthOf"/> replaces ksqlDB's.</summary>
+    /// <summary>Returns a property for display. The state from <see cref="HealthOf"/> overrides the ksqlDB state.</summary>
     public static JsonElement GetDisplayValue(JsonElement item, string name)
     {
         if (name is "state" or "statusCount" && HealthOf(item) is not null)

@@ -6,10 +6,10 @@ namespace Milena.Operations.Sql;
 /// <param name="Start">The position of the statement in the script.</param>
 public sealed record ScriptStatement(string Text, int Start);
 
-/// <summary>A part of a text.</summary>
+/// <summary>A range of characters in a text.</summary>
 public sealed record TextPlace(int Start, int Length);
 
-/// <summary>Text that users type, with one statement or several.</summary>
+/// <summary>Splits SQL scripts into statements, and locates errors in them.</summary>
 public static partial class SqlScript
 {
     /// <summary>The statements, each without the blanks and comments before it.</summary>
@@ -30,7 +30,8 @@ public static partial class SqlScript
             }
         }
 
-        // A comment without an end counts as a statement, so that the server refuses it. It may hide others.
+        // An unterminated block comment may have swallowed later statements. Return it as a statement, so that the
+        // server reports the error.
         if (scanner.Last != '\0' || scanner.Place == SqlRegion.BlockComment)
         {
             EndStatement(text.Length);
@@ -52,8 +53,8 @@ public static partial class SqlScript
         }
     }
 
-    /// <summary>Where in a statement the server's message points to.</summary>
-    /// <returns>Null where it points nowhere.</returns>
+    /// <summary>Finds the part of a statement to which the server's error message refers.</summary>
+    /// <returns>Null if no location can be determined.</returns>
     public static TextPlace? FindError(string statement, string message)
     {
         if (LineAndColumn().Match(message) is { Success: true } place
@@ -92,7 +93,7 @@ public static partial class SqlScript
         return rest.Length > 0 ? $"{char.ToUpperInvariant(rest[0])}{rest[1..]}" : message;
     }
 
-    /// <summary>Lines and columns count from 1. Where there is no word, the place is a single character.</summary>
+    /// <summary>Returns the word at a 1-based line and column, or a single character if no word starts there.</summary>
     private static TextPlace FindWordAt(string statement, int line, int column)
     {
         var lineStart = 0;

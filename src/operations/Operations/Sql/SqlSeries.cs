@@ -3,24 +3,25 @@ using Milena.Client.Sql;
 
 namespace Milena.Operations.Sql;
 
-/// <param name="Name">The value of the column that tells the lines apart; empty for a single line.</param>
-/// <param name="Points">The oldest first.</param>
+/// <param name="Name">The line's value in the label column; empty if the chart has a single line.</param>
+/// <param name="Points">The data points, oldest first.</param>
 public sealed record SeriesLine(string Name, IReadOnlyList<(DateTimeOffset Time, double Value)> Points);
 
-/// <summary>The rows of a query as numbers over time.</summary>
+/// <summary>A query's rows, converted to time series for a chart.</summary>
 /// <param name="Columns">The columns that can be drawn.</param>
 /// <param name="Column">The column that is drawn.</param>
-/// <param name="Lines">The line with the greatest value first.</param>
+/// <param name="Lines">The lines, in descending order of their maximum value.</param>
 public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IReadOnlyList<SeriesLine> Lines)
 {
     /// <summary>
-    /// A BIGINT between these is a time in milliseconds, as ROWTIME and WINDOWSTART are under any name: 2001 to 2096.
+    /// A BIGINT in this range (the years 2001 to 2096) is treated as Unix milliseconds. This detects ROWTIME and
+    /// WINDOWSTART even under an alias.
     /// </summary>
     private const long EarliestMs = 1_000_000_000_000, LatestMs = 4_000_000_000_000;
 
-    /// <param name="column">Null for the last column with numbers.</param>
+    /// <param name="column">The column to plot; null for the last numeric column.</param>
     /// <param name="areChanges">
-    /// Whether the rows come from a push query: the newest first, and it replaces older rows of its line and time.
+    /// Whether the rows are push query updates, newest first. Only the newest row for each line and time is then used.
     /// </param>
     /// <returns>Null unless the rows have a time, a number, and at least two different times.</returns>
     public static SqlSeries? Of(StatementOutput output, string? column, bool areChanges)
@@ -40,14 +41,14 @@ public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IRe
         var timeColumn = timeColumns[0];
         var valueColumn = numberColumns.FirstOrDefault(index => columns[index].Name == column, numberColumns[^1]);
 
-        // A number tells lines apart only where times repeat.
+        // Choose the column that labels the lines. A numeric column qualifies only if timestamps repeat.
         var labelCandidates = allColumns.Except(timeColumns).Except(numberColumns);
         if (HasRepeatingValues(timeColumn))
         {
             labelCandidates = labelCandidates.Concat(numberColumns.Where(index => index < valueColumn));
         }
 
-        // A column with a different value in most rows would make a line of each point.
+        // The label's values must repeat. Otherwise nearly every point would become a separate line.
         var labelColumn = labelCandidates.FirstOrDefault(HasRepeatingValues, -1);
         var points = rows
             .Select(
@@ -90,7 +91,7 @@ public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IRe
             when long.TryParse(value, CultureInfo.InvariantCulture, out var ms)
                 && ms is >= EarliestMs and <= LatestMs =>
             DateTimeOffset.FromUnixTimeMilliseconds(ms),
-        // FORMAT_TIMESTAMP gives texts, which begin with the year where they are meant to be sorted.
+        // Also accept strings that begin with a year, such as sortable output of FORMAT_TIMESTAMP.
         "TIMESTAMP" or "DATE" or "STRING" when value is [_, _, _, _, '-', ..]
             && DateTimeOffset.TryParse(
                 value, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) => time,

@@ -91,7 +91,7 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
         }
     }
 
-    /// <remarks>A reference is named and not followed, so the name is no longer than the schema's text.</remarks>
+    /// <remarks>References are shown by name instead of being expanded, which bounds the length of the result.</remarks>
     private string FormatTypeName(JsonData schema)
     {
         if (ResolveReference(schema) is { } target)

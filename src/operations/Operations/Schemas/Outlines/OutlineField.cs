@@ -2,14 +2,14 @@ namespace Milena.Operations.Schemas.Outlines;
 
 /// <summary>A row in the table of a schema's fields.</summary>
 /// <param name="Name">
-/// Empty for the heading of one of several types, such as a union's branch or a file's message.
+/// The field name. Empty for a heading row that introduces a type, such as a union branch or a top-level message.
 /// </param>
-/// <param name="Type">In the words of the schema's language.</param>
+/// <param name="Type">The type name, in the notation of the schema's format.</param>
 public sealed record OutlineField(string Name, string Type)
 {
     public int Depth { get; init; }
 
-    /// <summary>Whether the field has neither a default nor a way to be absent.</summary>
+    /// <summary>Whether the field has no default and is not optional.</summary>
     public bool IsRequired { get; init; }
 
     /// <summary>Whether the field's type is that of an enclosing row, whose fields are not repeated.</summary>
@@ -26,7 +26,7 @@ public sealed record OutlineField(string Name, string Type)
     public IReadOnlyList<string> Symbols { get; init; } = [];
 
     /// <summary>
-    /// The types with fields that this field holds: directly, in arrays and maps, or as branches of a union.
+    /// The structured types that this field contains directly, in arrays and maps, or as union branches.
     /// </summary>
     internal IReadOnlyList<OutlineType> Nested { get; init; } = [];
 }

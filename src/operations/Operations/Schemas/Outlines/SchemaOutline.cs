@@ -5,7 +5,7 @@ namespace Milena.Operations.Schemas.Outlines;
 /// <summary>The fields of a schema and of the schemas that it refers to, each followed by its nested fields.</summary>
 public sealed class SchemaOutline
 {
-    /// <summary>A short schema that uses each of its types twice has exponentially many fields.</summary>
+    /// <summary>Limits the outline, which can grow exponentially if a schema reuses its types.</summary>
     public const int MaxFields = 1000;
 
     public const int MaxDepth = 20;
