@@ -6,8 +6,8 @@ using Milena.Security;
 namespace Milena.WebConsole;
 
 /// <summary>
-/// The client and service addresses that pages use. The console does everything through these, so any program can do
-/// the same.
+/// The client and service addresses that pages use. The console uses only these interfaces, so anything it does is also
+/// available to other programs.
 /// </summary>
 /// <param name="Client">For topics, records and groups.</param>
 /// <param name="Registry">
@@ -21,12 +21,12 @@ public sealed record ClusterClients(MilenaClient Client, Uri? Registry, Uri? Con
     public HttpMessageHandler? Handler { get; init; }
 
     /// <summary>
-    /// The node's result, as <see cref="ClusterMonitor.GetHealthAsync"/> gives it; null has the console judge the
-    /// cluster by itself.
+    /// Gets the node's health report, like <see cref="ClusterMonitor.GetHealthAsync"/>. If null, the console runs the
+    /// health checks itself.
     /// </summary>
     public Func<TimeSpan, CancellationToken, Task<HealthReport>>? Judge { get; init; }
 
-    /// <summary>What the user may not see of records; null if the user sees all.</summary>
+    /// <summary>The masking rules for this user; null if nothing is masked.</summary>
     public MaskRules? Masks { get; init; }
 
     /// <summary>The name of the user that has logged in; null where the console asks for no login.</summary>

@@ -6,7 +6,7 @@ namespace Milena.Operations.Sql;
 /// <summary>Runs what a user types, statement by statement, and keeps the settings of SET.</summary>
 public sealed partial class SqlSession(SqlClient sql)
 {
-    /// <summary>A script may have thousands of statements, whose results would fill the memory.</summary>
+    /// <summary>Limits the retained results, because a script may have thousands of statements.</summary>
     public const int MaxResults = 20;
 
     private const string OffsetReset = "auto.offset.reset";
@@ -21,7 +21,7 @@ public sealed partial class SqlSession(SqlClient sql)
         set => _properties[OffsetReset] = value ? "earliest" : "latest";
     }
 
-    /// <summary>What was typed last, the newest first.</summary>
+    /// <summary>The statements of the most recent script, newest first.</summary>
     public IReadOnlyList<StatementRun> Runs
     {
         get

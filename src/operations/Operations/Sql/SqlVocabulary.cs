@@ -2,8 +2,8 @@ using Milena.Client.Sql;
 
 namespace Milena.Operations.Sql;
 
-/// <summary>What can be completed while a user types.</summary>
-/// <param name="Phrases">Words of SQL.</param>
+/// <summary>The suggestions for SQL auto-completion.</summary>
+/// <param name="Phrases">SQL keywords and keyword phrases.</param>
 public sealed record SqlVocabulary(
     IReadOnlyList<string> Phrases, IReadOnlyList<string> Functions, IReadOnlyList<KnownSource> Sources)
 {

@@ -1,6 +1,6 @@
 namespace Milena.Operations.Sql;
 
-/// <summary>The words of SQL.</summary>
+/// <summary>The SQL keywords.</summary>
 public static class SqlWords
 {
     /// <summary>The keywords and phrases that are offered while a user types.</summary>

@@ -7,16 +7,16 @@ using Milena.Operations.Services;
 namespace Milena.Operations.Sql;
 
 /// <summary>
-/// A CREATE STREAM for a topic, made from its schemas or its newest records. A user checks it and runs it.
+/// A suggested CREATE STREAM statement for the user to review, inferred from a topic's schemas or newest records.
 /// </summary>
 /// <param name="Name">The name of the stream.</param>
-/// <param name="Records">From how many records the columns were guessed; 0 if a schema gives them.</param>
+/// <param name="Records">The number of records from which the columns were inferred; 0 if a schema was used.</param>
 public sealed partial record StreamDraft(string Name, string Statement, int Records)
 {
     private const int SampleSize = 100;
     private const int MaxValueLength = 1 << 20;
 
-    /// <param name="registry">Null where there is none.</param>
+    /// <param name="registry">The schema registry, if any.</param>
     /// <returns>Null if the topic has neither a value nor a schema.</returns>
     /// <exception cref="Client.ClientException">The topic cannot be read.</exception>
     public static async Task<StreamDraft?> MakeAsync(
@@ -28,10 +28,10 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
     {
         var query = new RecordQuery(topic) { MaxRecords = SampleSize, MaxText = MaxValueLength, MaxBytes = 32 << 20 };
         var records = (await reader.SearchAsync(query, cancellation: cancellation).ConfigureAwait(false)).Records;
-        // A windowed key stays bytes, because the statement would need the window's size, which the key does not tell.
+        // Treat a windowed key as bytes. Declaring it as windowed requires the window size, which is not in the key.
         var keys = records.Select(record => record.Key).OfType<ShownPart>()
             .Select(key => key.Window is null ? key : new ShownPart(PartFormat.Hex, "", key.Bytes)).ToList();
-        // A few damaged records must not decide the format.
+        // Use the most common value format, so that a few damaged records do not affect the result.
         var values = records.Select(record => record.Value)
             .OfType<ShownPart>()
             .GroupBy(value => value.Format)
@@ -75,8 +75,8 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         return new StreamDraft(name, statement, sampledRecords);
     }
 
-    /// <summary>The topic that a statement reads as if it were a stream; null if there is none.</summary>
-    /// <param name="topics">The topics that no stream or table describes.</param>
+    /// <summary>Finds a topic whose name the statement uses in place of a stream name; null if there is none.</summary>
+    /// <param name="topics">The topics that have no stream or table yet.</param>
     public static string? TopicIn(string statement, SqlCatalog catalog, IEnumerable<string> topics)
     {
         var names = Sources().Matches(statement).Select(match => ToStreamName(match.Groups[1].Value)).ToHashSet();
@@ -111,7 +111,7 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         }
         catch (ServiceException e) when (e.IsNotFound)
         {
-            // The producers name their subjects after the records, and not after the topic.
+            // There is no subject for the topic, so producers may use record-name subjects. Use the schema id instead.
             var format =
                 framed?.Format switch { PartFormat.Avro => "AVRO", PartFormat.Protobuf => "PROTOBUF", _ => "JSON_SR" };
             return framed?.SchemaId is { } id ? $"{side}_FORMAT='{format}', {side}_SCHEMA_ID={id}" : null;
@@ -133,7 +133,7 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         return [.. JsonColumns.Of(objects)];
     }
 
-    /// <summary>The type that reads all parts in the format KAFKA.</summary>
+    /// <summary>Returns the SQL type that can read all the sampled keys or values in the KAFKA format.</summary>
     private static string InferPrimitiveType(List<ShownPart> parts)
     {
         if (parts.TrueForAll(part => part.Format is PartFormat.Text or PartFormat.Json))

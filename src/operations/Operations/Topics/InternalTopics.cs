@@ -7,7 +7,7 @@ namespace Milena.Operations.Topics;
 /// </summary>
 internal static partial class InternalTopics
 {
-    /// <summary>By convention, such a name starts with an underscore, or is one of a Connect worker's three.</summary>
+    /// <summary>Whether the name starts with an underscore, or looks like Connect's config, offset or status topic.</summary>
     public static bool Contains(string name) => name.StartsWith('_') || OfWorkers().IsMatch(name);
 
     [GeneratedRegex("(^|[._-])connect([._-]cluster)?[._-](configs?|offsets?|status(es)?)$")]

@@ -9,7 +9,7 @@ namespace Milena.Operations.Topics;
 /// </summary>
 public static class KeyIndexLoss
 {
-    /// <returns>What is lost, as sentences; null for other changes.</returns>
+    /// <returns>A warning if the changes remove the key index permanently; otherwise null.</returns>
     public static async Task<string?> FindAsync(
         AdminClient admin,
         ConfigResource resource,
@@ -27,7 +27,7 @@ public static class KeyIndexLoss
             return null;
         }
 
-        // A user may change settings without the right to see the partitions, and is then warned too.
+        // Skip the warning only if the topic is known to have one partition. The user may lack permission to see that.
         var topics = await admin.DescribeTopicsAsync([resource.Name], cancellation: cancellation).ConfigureAwait(false);
         if (topics.Values.GetValueOrDefault(resource.Name)?.Partitions.Count == 1)
         {

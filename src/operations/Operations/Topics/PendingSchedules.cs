@@ -9,9 +9,9 @@ internal sealed record PendingSchedule(long DueMs, int Partition, long Offset, b
 
 /// <summary>Finds the pending records of a schedule topic that are due first, by reading the topic.</summary>
 /// <remarks>
-/// A pass keeps the earliest candidates, and drops the latest when it has too many. It knows all pending records before
-/// the earliest one that it has dropped. If cancels and deliveries leave too few of those, the next pass begins there,
-/// with twice the memory.
+/// Memory is bounded. Each pass over the topic keeps the earliest candidates and evicts the latest ones when memory is
+/// full, so its result is complete up to the earliest evicted record. If cancellations and deliveries leave too few
+/// results, another pass starts at that record with twice the memory.
 /// </remarks>
 /// <param name="firstPassBytes">The memory for the candidates of the first pass.</param>
 internal sealed class PendingSchedules(MilenaClient client, string topic, int firstPassBytes = 32 << 20)
@@ -22,7 +22,7 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
         (left.DueMs, left.Partition, left.Offset).CompareTo((right.DueMs, right.Partition, right.Offset)));
 
     /// <exception cref="ClientException">
-    /// The topic is missing, damaged or no schedule topic, or the cluster does not respond.
+    /// The topic is missing, damaged or not a schedule topic, or the cluster does not respond.
     /// </exception>
     public async Task<List<PendingSchedule>> ReadAsync(int maxCount, CancellationToken cancellation)
     {
@@ -116,6 +116,6 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
         return (candidates, dropped);
     }
 
-    /// <summary>A candidate has its key as bytes and as Base64, and a place in two collections.</summary>
+    /// <summary>Estimates the overhead of two collection entries, plus the key as bytes and as a Base64 string.</summary>
     private static int EstimateMemory(PendingSchedule schedule) => 200 + (4 * schedule.Key.Length);
 }

@@ -3,13 +3,13 @@ using Milena.Model;
 
 namespace Milena.Operations.Topics;
 
-/// <summary>Changes of topics that take more than one call of the client.</summary>
+/// <summary>Topic operations that require several admin client calls.</summary>
 public static class TopicChanges
 {
     extension(AdminClient admin)
     {
         /// <summary>
-        /// Creates an empty topic like another one: as many partitions and replicas, and the same settings of its own.
+        /// Creates an empty topic with the same partition count, replication factor and topic-level settings as another.
         /// </summary>
         /// <exception cref="ClientException">There is no such topic, or the new one cannot be created.</exception>
         public async Task<CreatedTopic> CopyTopicAsync(

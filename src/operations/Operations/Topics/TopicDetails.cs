@@ -5,7 +5,7 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Topics;
 
-/// <summary>One topic, with what each of its partitions holds.</summary>
+/// <summary>A topic with the offsets and sizes of its partitions.</summary>
 public sealed record TopicDetails(
     string Name, Guid Id, bool IsInternal, IReadOnlyList<PartitionDetails> Partitions, ClusterHealth Health)
 {
@@ -26,11 +26,11 @@ public sealed record TopicDetails(
         var topic = await admin.DescribeTopicAsync(name, cancellation: cancellation).ConfigureAwait(false);
         var facts = await new HealthReader(admin).ReadAsync([topic], cancellation).ConfigureAwait(false);
         var sizes = facts.PartitionSizes();
-        var numbers = await Numbers.RequestAsync(admin, facts, cancellation).ConfigureAwait(false);
+        var offsets = await Numbers.RequestAsync(admin, facts, cancellation).ConfigureAwait(false);
         var partitions = facts.Partitions().Select(partition => new PartitionDetails(
             partition.State,
-            numbers.First?.GetValueOrDefault(partition.Name)?.Offset,
-            numbers.End?.GetValueOrDefault(partition.Name)?.Offset,
+            offsets.First?.GetValueOrDefault(partition.Name)?.Offset,
+            offsets.End?.GetValueOrDefault(partition.Name)?.Offset,
             sizes.GetValueOrDefault(partition.Name)));
         return new TopicDetails(name, topic.Id, topic.IsInternal, [.. partitions], new ClusterHealth(facts));
     }

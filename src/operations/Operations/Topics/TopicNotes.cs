@@ -3,8 +3,8 @@ using Milena.Client;
 namespace Milena.Operations.Topics;
 
 /// <summary>
-/// What people have written about topics. A note is a setting that Milena's brokers report only by name, so it has the
-/// topic's rights, ends with the topic, and does not reach tools that copy or compare settings.
+/// Reads and writes users' notes on topics. A note is stored as a topic setting, so it shares the topic's permissions and
+/// lifetime. Brokers return it only when it is requested by name, so tools that copy or compare settings do not see it.
 /// </summary>
 public static class TopicNotes
 {
@@ -13,8 +13,8 @@ public static class TopicNotes
     extension(AdminClient admin)
     {
         /// <returns>
-        /// By topic; empty for one without a note. Topics with hidden settings, or on brokers without notes, are left
-        /// out.
+        /// The notes by topic, with an empty string for no note. A topic is omitted if its settings cannot be read, or
+        /// the brokers do not support notes.
         /// </returns>
         public async Task<IReadOnlyDictionary<string, string>> ReadNotesAsync(
             IEnumerable<string> topics, CancellationToken cancellation = default)
@@ -26,7 +26,7 @@ public static class TopicNotes
                 .ToDictionary(pair => pair.Key.Name, pair => pair.Value[Setting].Value ?? "");
         }
 
-        /// <param name="note">Blank to remove it.</param>
+        /// <param name="note">The new note. A blank note removes the existing one.</param>
         /// <exception cref="ClientException">
         /// The note is too long, or this client may not change the topic's settings.
         /// </exception>

@@ -14,11 +14,11 @@ public enum TopicOrder
     Rate,
 }
 
-/// <summary>Which topics of a cluster are wanted.</summary>
-/// <param name="Search">A part of the name or of the note, in any case; null for all.</param>
+/// <summary>The filter, sort order and paging of a topic list.</summary>
+/// <param name="Search">A case-insensitive substring of the topic's name or note; null for all topics.</param>
 /// <param name="IncludeInternal">Whether to include topics in which programs keep their own state.</param>
 /// <param name="OnlyUnhealthy">Whether to include only topics that are not confirmed to be healthy.</param>
-/// <param name="Prefix">The beginning of all names.</param>
+/// <param name="Prefix">The prefix that topic names must have.</param>
 public sealed record TopicQuery(
     string? Search = null,
     bool IncludeInternal = false,
@@ -59,7 +59,7 @@ public sealed record TopicQuery(
             .ConfigureAwait(false);
         var rows = page.Select(topic =>
         {
-            // A topic that was deleted since the survey has no settings.
+            // A topic that was deleted after the snapshot was taken has no settings.
             var ownSettings = settings.Values.TryGetValue(ConfigResource.Topic(topic.Name), out var all)
                 ? OwnOf(all)
                 : [];
@@ -84,7 +84,7 @@ public sealed record TopicQuery(
                 .OrderBy(setting => setting.Name, StringComparer.Ordinal),
         ];
 
-    /// <summary>The most frequent beginnings of names, up to the first separator behind what all names share.</summary>
+    /// <summary>Counts the most frequent name prefixes. Each ends at the first separator after the common prefix.</summary>
     private static List<KeyValuePair<string, int>> CountFrequentPrefixes(List<TopicState> topics)
     {
         var commonLength = topics.Min(topic => topic.Name.AsSpan().CommonPrefixLength(topics[0].Name));
@@ -112,8 +112,8 @@ public sealed record TopicQuery(
             _ => null,
         };
 
-        // The topics arrive ordered by name, and the stable sort keeps that order among equals. The default order has
-        // the worst first.
+        // The topics arrive sorted by name, and the stable sort preserves that order for ties. By default, unhealthy
+        // topics come first.
         return (sortKey, IsDescending) switch
         {
             (null, false) => topics.OrderBy(topic => (topic.Health.IsHealthy, topic.Health.Worst)),
@@ -124,20 +124,20 @@ public sealed record TopicQuery(
     }
 }
 
-/// <param name="Total">How many there are on all pages.</param>
-/// <param name="HiddenInternal">Internal topics that match but were not wanted.</param>
+/// <param name="Total">The number of matching topics on all pages.</param>
+/// <param name="HiddenInternal">The number of matching internal topics that were excluded.</param>
 public sealed record TopicPage(int Total, int HiddenInternal, IReadOnlyList<TopicRow> Rows)
 {
     public DateTimeOffset CheckedAt { get; init; }
 
-    /// <summary>Of the topics on all pages.</summary>
+    /// <summary>The total partition count of the topics on all pages.</summary>
     public int Partitions { get; init; }
 
     /// <summary>The size of one copy of the topics on all pages.</summary>
     public long Bytes { get; init; }
 
     /// <summary>
-    /// Beginnings that several names share, with the number of their topics; empty where all topics fit on a page.
+    /// Shared name prefixes with their topic counts; empty if all topics fit on one page.
     /// </summary>
     public IReadOnlyList<KeyValuePair<string, int>> Prefixes { get; init; } = [];
 }

@@ -5,7 +5,7 @@ using Milena.Operations.Groups;
 namespace Milena.Operations.Topics;
 
 /// <summary>A group that has committed offsets in a topic.</summary>
-/// <param name="State">As brokers name it, such as Stable or Empty.</param>
+/// <param name="State">The group's state, such as Stable or Empty.</param>
 /// <param name="Committed">The offset of the next record that the group reads, for each partition.</param>
 public sealed record TopicReader(string Group, string State, IReadOnlyDictionary<int, long> Committed)
 {

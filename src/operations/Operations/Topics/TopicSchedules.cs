@@ -4,28 +4,29 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Topics;
 
-/// <summary>What the leader of a schedule partition reports of it, in <see cref="NodeReports.Schedules"/>.</summary>
+/// <summary>A schedule partition's status, as reported by its leader in <see cref="NodeReports.Schedules"/>.</summary>
 /// <param name="Lateness">How long the earliest pending record has been due.</param>
 /// <param name="Problem">Why records are not delivered; null if no reason is known.</param>
 public sealed record ScheduleFacts(
     string Topic, int Partition, long Pending, long Overdue, TimeSpan Lateness, string? Problem)
 {
     /// <summary>
-    /// How long deliveries have been held up. It stays short while records are delivered that were written for a time
-    /// in the past.
+    /// How long deliveries have been blocked. Unlike <see cref="Lateness"/>, this stays small while records that were
+    /// scheduled for a past time are being delivered.
     /// </summary>
     public TimeSpan Stall { get; init; }
 }
 
-/// <summary>The target of a schedule topic, and what waits in it.</summary>
+/// <summary>A schedule topic's target topic and its pending records.</summary>
 /// <param name="Partitions">
-/// Without those whose leader does not report to this client, or delivers nothing because of a mirror.
+/// The partitions' statuses. Omits a partition if its leader does not report to this client, or if mirroring suspends
+/// its deliveries.
 /// </param>
 public sealed record TopicSchedules(string Target, IReadOnlyList<ScheduleFacts> Partitions)
 {
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(3);
 
-    /// <returns>Null for a topic that is no schedule topic.</returns>
+    /// <returns>Null if the topic is not a schedule topic.</returns>
     public static async Task<TopicSchedules?> ReadAsync(
         AdminClient admin, TopicDetails topic, CancellationToken cancellation = default)
     {

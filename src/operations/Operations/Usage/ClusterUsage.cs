@@ -5,7 +5,7 @@ using Milena.Operations.Diagnostics;
 namespace Milena.Operations.Usage;
 
 /// <summary>The usage histories of several brokers, which all end at the moment when they were read.</summary>
-/// <param name="Brokers">By id; null for a broker that does not report its history to this client.</param>
+/// <param name="Brokers">The histories by broker id; null if a broker does not report one to this client.</param>
 public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, UsageHistory?> Brokers)
 {
     private const int MaxSteps = 72;
@@ -18,7 +18,7 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
     public ResourceUsage? Current => ResourceUsage.Sum(Brokers.Values.Select(history => history?.Current));
 
     /// <summary>
-    /// Asks only brokers whose node report the client has received, because brokers record each denial.
+    /// Reads the histories. Skips brokers whose node report was unavailable, to avoid denied requests, which are logged.
     /// </summary>
     public static async Task<ClusterUsage> ReadAsync(
         AdminClient admin, IEnumerable<BrokerFacts> brokers, CancellationToken cancellation)
@@ -40,8 +40,8 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
         }
     }
 
-    /// <summary>The sum over the brokers in equal steps, the oldest first.</summary>
-    /// <param name="range">Above zero, and at most <see cref="Length"/>.</param>
+    /// <summary>Divides the most recent time range into equal steps, and returns the total usage in each, oldest first.</summary>
+    /// <param name="range">The length of the range. It must be positive and at most <see cref="Length"/>.</param>
     public IReadOnlyList<ResourceUsage> Steps(TimeSpan range)
     {
         var count = (int)Math.Clamp(range / UsageHistory.Interval, 2, MaxSteps);

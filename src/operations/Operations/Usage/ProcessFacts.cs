@@ -1,5 +1,5 @@
 namespace Milena.Operations.Usage;
 
-/// <summary>The running program of a broker. Nodes of different versions read it: rename no member.</summary>
-/// <param name="Usage">Over the last seconds.</param>
+/// <summary>Information about a broker's process. It is exchanged between versions, so do not rename members.</summary>
+/// <param name="Usage">The average resource usage over the last few seconds.</param>
 public sealed record ProcessFacts(string Version, TimeSpan Uptime, ResourceUsage? Usage);

@@ -1,7 +1,7 @@
 namespace Milena.Operations.Usage;
 
 /// <summary>
-/// Client traffic, CPU and memory, on average over an interval. Nodes of different versions read it: rename no member.
+/// Average client traffic, CPU and memory over an interval. It is exchanged between versions, so do not rename members.
 /// </summary>
 /// <param name="BusyCores">CPU seconds per second.</param>
 /// <param name="Cores">The cores that the process may use.</param>
@@ -13,7 +13,7 @@ public sealed record ResourceUsage(
     int Cores,
     double MemoryBytes)
 {
-    /// <summary>From 0 to 1.</summary>
+    /// <summary>The fraction of the available CPU in use, from 0 to 1.</summary>
     public double CpuShare() => Math.Min(1, BusyCores / Cores);
 
     /// <returns>Null if no broker's usage is known.</returns>

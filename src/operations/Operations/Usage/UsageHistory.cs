@@ -4,18 +4,18 @@ using System.Text.Json.Serialization;
 namespace Milena.Operations.Usage;
 
 /// <summary>A broker's counters, and its resident memory, at one moment.</summary>
-/// <param name="UptimeMs">Not a time of day, so that clocks may differ and jump.</param>
+/// <param name="UptimeMs">The sample time, as uptime so that clock skew and clock changes have no effect.</param>
 public sealed record UsageSample(
     long UptimeMs, long RecordsIn, long BytesIn, long BytesOut, long CpuMs, long MemoryBytes);
 
 /// <summary>
-/// A broker's usage since its start, in bounded memory. Nodes of different versions read it: rename no member.
+/// A broker's usage since its start, in bounded memory. It is exchanged between versions, so do not rename members.
 /// </summary>
 /// <remarks>
-/// Samples are thinned so that their distance grows with their age. They hold counters, so thinning loses detail but no
-/// traffic.
+/// Old samples are thinned out, so the spacing between samples grows with age. Samples hold cumulative counters, so
+/// thinning reduces the resolution but preserves the totals.
 /// </remarks>
-/// <param name="Samples">The oldest first; at least one.</param>
+/// <param name="Samples">The samples, oldest first. There is always at least one.</param>
 public sealed record UsageHistory(int Cores, ImmutableArray<UsageSample> Samples)
 {
     public const int MaxSamples = 400;

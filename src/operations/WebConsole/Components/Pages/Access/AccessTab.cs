@@ -9,7 +9,7 @@ using MudBlazor;
 
 namespace Milena.WebConsole.Components.Pages.Access;
 
-/// <summary>A tab that loads something about access, changes it, and loads it again.</summary>
+/// <summary>The base class for access control tabs, which reload their data after each change.</summary>
 public abstract class AccessTab<T> : ComponentBase
 {
     [Parameter]
@@ -19,13 +19,13 @@ public abstract class AccessTab<T> : ComponentBase
     public int Page { get; set; }
 
     /// <summary>
-    /// The broker that responds may learn of a change a moment after the controller, so tabs keep loading.
+    /// The reload interval. Tabs reload periodically, because a broker may see a change later than the controller.
     /// </summary>
     private protected TimeSpan Pause { get; } = TimeSpan.FromSeconds(5);
 
     private protected Load<T>? Loader { get; set; }
 
-    /// <summary>The operation on the cluster that the tab's changes need.</summary>
+    /// <summary>The cluster permission that is required to make changes in this tab.</summary>
     private protected virtual Operation Changing => Operation.Alter;
 
     private protected bool MayChange { get; private set; }

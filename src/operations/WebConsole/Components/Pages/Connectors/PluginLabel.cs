@@ -8,8 +8,8 @@ namespace Milena.WebConsole.Components.Pages.Connectors;
 
 /// <summary>A plug-in as the gallery shows it.</summary>
 /// <remarks>
-/// The console has the texts of the built-in classes, so they also fit Kafka's workers. Installed plug-ins describe
-/// themselves.
+/// The console contains the titles and descriptions of built-in plug-ins, so they also appear with Apache Kafka workers.
+/// Installed plug-ins supply their own.
 /// </remarks>
 internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title, string Description)
 {
@@ -42,7 +42,7 @@ internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title,
             plugin.IsInstalled ? null : PluginTexts.ResourceManager.GetString(key + part, CultureInfo.CurrentUICulture);
     }
 
-    /// <param name="className">As a connector's settings have it: with or without the package and the suffix.</param>
+    /// <param name="className">The value of <c>connector.class</c>, which may omit the package and the suffix.</param>
     public static PluginLabel Of(string className, IReadOnlyList<ConnectorPlugin> plugins) => Of(
         plugins.FirstOrDefault(plugin => plugin.Class == className)
             ?? plugins.FirstOrDefault(plugin => GetResourceKey(plugin.Class) == GetResourceKey(className))

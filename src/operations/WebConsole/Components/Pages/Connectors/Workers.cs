@@ -8,11 +8,11 @@ namespace Milena.WebConsole.Components.Pages.Connectors;
 
 internal static class Workers
 {
-    /// <summary>The cluster's connectors; null where the node runs none.</summary>
+    /// <summary>Creates a Connect client; null if no Connect worker is available.</summary>
     public static ConnectorAdministration? ConnectorsOf(ClusterAccess cluster) =>
         cluster.Clients.Connect is { } address ? new ConnectorAdministration(cluster.Http, address) : null;
 
-    /// <summary>Where a connector has its page. Its name may hold any character.</summary>
+    /// <summary>Returns the URL of a connector's page. The name is escaped, as it may contain any character.</summary>
     public static string AddressOf(string name) => $"connector?name={Uri.EscapeDataString(name)}";
 
     public static string Describe(Condition condition) => condition switch
@@ -27,7 +27,7 @@ internal static class Workers
         _ => ConnectorTexts.Running,
     };
 
-    /// <summary>The condition to show. After a failed reload, nothing confirms that the work still runs.</summary>
+    /// <summary>Shows Running as Unknown if the data is stale because the last reload failed.</summary>
     public static Condition Confirmed(Condition condition, bool isStale) =>
         isStale && condition == Condition.Running ? Condition.Unknown : condition;
 

@@ -14,7 +14,7 @@ namespace Milena.WebConsole.Components.Pages.Groups;
 /// <param name="Problem">Why a service has not reported its groups; null if all have.</param>
 internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, string? Problem = null)
 {
-    /// <summary>Groups are shown even while these services do not respond.</summary>
+    /// <summary>Short, so that groups are still shown when Connect or SQL does not respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(3);
 
     public static Owners None { get; } = new(new Dictionary<string, GroupOwner>());
@@ -34,7 +34,7 @@ internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, s
     }
 
     /// <summary>
-    /// What a user must know before the group's offsets are changed or deleted; null for the group of an application.
+    /// Returns the warning to show before a group's offsets are changed or deleted; null for an application's group.
     /// </summary>
     public string? WarningFor(string group)
     {
