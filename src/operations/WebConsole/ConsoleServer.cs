@@ -22,7 +22,7 @@ public sealed class ConsoleServer : IAsyncDisposable
     /// <inheritdoc cref="HttpHost.Routes"/>
     public IEnumerable<string> Routes => _host.Routes;
 
-    /// <summary>The surveys that all pages share; null where each user has their own.</summary>
+    /// <summary>The cluster history that all pages share; null if each user has a separate one.</summary>
     internal ClusterHistory? History => _cluster.Common?.History;
 
     /// <summary>Binds the address. Until <see cref="Open"/> is called, pages say that the node is starting.</summary>

@@ -15,7 +15,7 @@ using Milena.WebConsole.Hosting.Sso;
 namespace Milena.WebConsole.Hosting;
 
 /// <summary>
-/// The cluster for the pages of one browser window, with the rights of the user that has logged in there.
+/// Gives the pages of one browser window access to the cluster, with the permissions of the logged-in user.
 /// </summary>
 internal sealed class ClusterAccess(
     ConsoleCluster cluster, AuthenticationStateProvider authentication, NavigationManager navigation)
@@ -30,7 +30,7 @@ internal sealed class ClusterAccess(
 
     public IReadOnlyList<OtherCluster> Others => cluster.Others;
 
-    /// <summary>The cluster that the page's address names; null for the node's own.</summary>
+    /// <summary>The additional cluster named in the page's URL; null for the node's own cluster.</summary>
     public OtherCluster? Other => Others.FirstOrDefault(
         other =>
             new Uri(navigation.BaseUri).AbsolutePath.Equals($"{other.PathBase}/", StringComparison.OrdinalIgnoreCase));
@@ -83,8 +83,8 @@ internal sealed class ClusterAccess(
     private UserClusterSession Session =>
         AccessibleSession ?? throw new InvalidOperationException("The user may not enter this cluster.");
 
-    // A cluster without logins cannot tell users apart. Open to all users of the console, it would give each of them
-    // all rights.
+    // Only operators may open an additional cluster that has no authentication. Such a cluster cannot distinguish
+    // users, so every console user would get full access to it.
     private UserClusterSession? AccessibleSession => Other switch
     {
         null => HomeSession,
@@ -138,7 +138,7 @@ internal sealed class ClusterAccess(
     public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) =>
         Session.GetHealthAsync(timeout, cancellation);
 
-    /// <summary>Whether the user may do something. Markup asks with the component <c>Allowed</c>.</summary>
+    /// <summary>Whether the user has a permission. In markup, use the <c>Allowed</c> component instead.</summary>
     public ValueTask<bool> MayAsync(Right right) => Clients.MayAsync(right, Closing);
 
     public ValueTask DisposeAsync()

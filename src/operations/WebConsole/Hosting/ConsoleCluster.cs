@@ -3,7 +3,7 @@ using Milena.Security;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>The clusters behind the console. Pages may be requested before the node has opened its own.</summary>
+/// <summary>The clusters that the console shows. Pages may be requested before the local cluster is ready.</summary>
 internal sealed class ConsoleCluster : IAsyncDisposable
 {
     private readonly CancellationTokenSource _closing = new();
@@ -35,7 +35,7 @@ internal sealed class ConsoleCluster : IAsyncDisposable
     /// </summary>
     public CancellationToken Closing { get; }
 
-    /// <summary>The view that all users share; null if each user has their own.</summary>
+    /// <summary>The session that all users share; null if each user has a separate one.</summary>
     public UserClusterSession? Common
     {
         get
@@ -62,10 +62,10 @@ internal sealed class ConsoleCluster : IAsyncDisposable
         _opened.TrySetResult();
     }
 
-    /// <summary>The view of a user, where <see cref="Common"/> is null.</summary>
+    /// <summary>Rents a user's session. Use it only if <see cref="Common"/> is null.</summary>
     public PerRequester<UserClusterSession>.Share Rent(Requester user) => _users!.Rent(user);
 
-    /// <summary>The shared view of another cluster that asks for no login.</summary>
+    /// <summary>Returns the shared session of an additional cluster that requires no login.</summary>
     public UserClusterSession ViewOf(OtherCluster other) => _withoutLogins[other].Value;
 
     public void Close() => _closing.Cancel();

@@ -95,8 +95,8 @@ internal static class ConsolePages
     }
 
     /// <summary>
-    /// Moves the cluster from the path to its base. <c>UsePathBase</c> would route at once, before the next cluster is
-    /// tried.
+    /// Moves a <c>/clusters/NAME</c> prefix from the request's path to its path base. <c>UsePathBase</c> is not used,
+    /// because it would route the request immediately, before the other clusters' prefixes are tried.
     /// </summary>
     private static Task SetClusterPathBaseAsync(ConsoleCluster cluster, HttpContext context, RequestDelegate next)
     {

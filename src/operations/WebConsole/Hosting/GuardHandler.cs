@@ -8,14 +8,14 @@ using Milena.Operations.Sql;
 namespace Milena.WebConsole.Hosting;
 
 /// <summary>
-/// Refuses requests of pages to the schema registry, connectors and SQL, in the form in which these services refuse.
+/// Blocks disallowed requests to the schema registry, Connect and SQL, with a 403 response in their error format.
 /// </summary>
-/// <param name="error">Says why.</param>
-/// <param name="statements">Matches the SQL statements that pass.</param>
+/// <param name="error">The error message for blocked requests.</param>
+/// <param name="statements">Matches the SQL statements that are allowed.</param>
 internal abstract partial class GuardHandler(HttpMessageHandler inner, string error, Regex statements)
     : DelegatingHandler(inner)
 {
-    /// <summary>Decides about a request that has no SQL.</summary>
+    /// <summary>Whether a request that contains no SQL is allowed.</summary>
     protected abstract bool Passes(HttpMethod method, string path);
 
     protected override async Task<HttpResponseMessage> SendAsync(

@@ -18,7 +18,7 @@ internal static class Logout
     private static readonly object HasEmptyLogin = new();
 
     /// <param name="challenges">
-    /// Those of the console's login. The browser replaces only a login of the same realm.
+    /// The console's authentication challenges. A browser replaces stored credentials only for the same realm.
     /// </param>
     public static void Map(IEndpointRouteBuilder routes, IReadOnlyList<string> challenges)
     {

@@ -4,8 +4,8 @@ using Milena.WebConsole.Texts;
 namespace Milena.WebConsole.Hosting;
 
 /// <summary>
-/// Keeps records that cannot be masked from a user with masks: the rows of SQL, which can compute with any field or
-/// copy it to another topic, and the previews of connectors.
+/// Blocks requests that would bypass a user's masking rules: SQL statements, which can compute with any field or copy
+/// it to another topic, and connector previews.
 /// </summary>
 internal sealed partial class MaskHandler(HttpMessageHandler inner)
     : GuardHandler(inner, MessageTexts.MaskedNoRows, WithoutRecords())

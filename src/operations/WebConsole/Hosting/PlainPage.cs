@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Milena.WebConsole.Hosting;
 
-/// <summary>A page for a user without a login. It stands alone, because styles and scripts need one.</summary>
+/// <summary>A page for users who are not logged in. It is self-contained, because assets require a login.</summary>
 internal static class PlainPage
 {
     public static Task WriteAsync(

@@ -15,12 +15,12 @@ internal static partial class ReaderZone
 
     private static readonly AsyncLocal<TimeZoneInfo?> Zone = new();
 
-    /// <summary>Null where the reader has chosen UTC, and before the browser has named its zone.</summary>
+    /// <summary>The user's time zone; null if the user chose UTC, or the browser has not reported a zone yet.</summary>
     public static TimeZoneInfo? Own => Zone.Value;
 
     public static TimeZoneInfo Current => Own ?? TimeZoneInfo.Utc;
 
-    /// <summary>Such as Berlin.</summary>
+    /// <summary>The zone's display name, such as "Berlin".</summary>
     public static string Name => Own?.Id.Split('/')[^1].Replace('_', ' ') ?? CommonTexts.Utc;
 
     /// <summary>Takes the zone from the cookie that <c>console.js</c> sets before it connects.</summary>
@@ -42,7 +42,7 @@ internal static partial class ReaderZone
             return zone;
         }
 
-        // A machine without a database of zones uses the offset that the browser has now.
+        // The server does not know the zone, so use the browser's current UTC offset.
         var offsetMinutes = int.Parse(minutes.Value, CultureInfo.InvariantCulture);
         var offset = TimeSpan.FromMinutes(Math.Clamp(offsetMinutes, -MaxOffsetMinutes, MaxOffsetMinutes));
         return TimeZoneInfo.CreateCustomTimeZone(name.Value, offset, null, null);

@@ -4,12 +4,12 @@ using Milena.Security;
 namespace Milena.WebConsole.Hosting;
 
 /// <summary>
-/// What a control needs: an operation on a resource, as the broker or the service behind the control checks it.
+/// The permission that a UI control requires: an operation on a resource, as checked by the broker or service.
 /// </summary>
 /// <param name="Name">Null for any resource of the type.</param>
 public sealed partial record Right(Operation Operation, ResourceType Type, string? Name)
 {
-    /// <summary>The name under which rules cover all resources of a type.</summary>
+    /// <summary>The ACL wildcard that matches all resources of a type.</summary>
     public const string Every = "*";
 
     /// <summary>To create, change, restart or delete connectors, and to check or preview their settings.</summary>
@@ -55,6 +55,7 @@ public sealed partial record Right(Operation Operation, ResourceType Type, strin
     /// <summary>The same right where an HTTP service checks it, such as SQL.</summary>
     public Right AtService() => this with { IsAtService = true };
 
+    /// <summary>Captures a subject's topic, without the context prefix and the -key or -value suffix.</summary>
     [GeneratedRegex(@"^(:\.[^:]*:?)?((?<topic>.+)-(key|value)|(?<topic>.*))\z", RegexOptions.Singleline)]
     private static partial Regex TopicOfSubject();
 }

@@ -5,8 +5,7 @@ using Milena.Security;
 namespace Milena.WebConsole.Hosting;
 
 /// <summary>
-/// Tells pages what their user may do. It decides only what is offered: brokers and services check each request
-/// themselves.
+/// Checks a user's permissions to decide which controls pages show. Brokers and services still authorize each request.
 /// </summary>
 internal static class Rights
 {
@@ -47,7 +46,7 @@ internal static class Rights
             return authorizer.IsAllowed(principal, host, right.Operation, new Resource(right.Type, right.Name));
         }
 
-        // Brokers report authorized operations only for a resource that exists. What they do not report is offered.
+        // Brokers report authorized operations only for existing resources. If they report none, show the control.
         try
         {
             var admin = clients.Client.Admin;

@@ -3,7 +3,7 @@ using Milena.WebConsole.Hosting;
 
 namespace Milena.WebConsole.Components.Shared;
 
-/// <summary>Writes numbers as people read them.</summary>
+/// <summary>Formats numbers, sizes and times for display.</summary>
 internal static class Amounts
 {
     private static readonly string[] SizeUnits = ["B", "KB", "MB", "GB", "TB", "PB"];
@@ -31,7 +31,7 @@ internal static class Amounts
     /// <summary>All digits, in groups: 1,234,567.</summary>
     public static string Count(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    /// <summary>A share of 1: 0.4%, 37%.</summary>
+    /// <summary>Formats a fraction as a percentage, such as 0.4% or 37%.</summary>
     public static string Percent(double share) =>
         share.ToString(share < 0.1 ? "0.#%" : "0%", CultureInfo.InvariantCulture);
 
@@ -46,7 +46,7 @@ internal static class Amounts
     };
 
     /// <summary>
-    /// A moment in the reader's zone, to the millisecond and with its offset: 2025-07-01 14:00:00.000+02:00.
+    /// Formats a time in the user's time zone, such as 2025-07-01 14:00:00.000+02:00.
     /// </summary>
     public static string Moment(DateTimeOffset time)
     {

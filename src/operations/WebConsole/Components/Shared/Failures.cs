@@ -18,7 +18,7 @@ internal static class Failures
         _ => string.Format(null, CommonTexts.Failed, failure.Message),
     };
 
-    /// <summary>Says why something is not offered.</summary>
+    /// <summary>Explains why an action is unavailable: a missing permission, or a read-only console.</summary>
     public static string Lacking(Right right, bool isReadOnly)
     {
         if (isReadOnly && right.IsChange)

@@ -4,9 +4,9 @@ using MudBlazor;
 namespace Milena.WebConsole.Components.Shared;
 
 /// <summary>What <c>ListGroups</c> needs to know of an entry of a list.</summary>
-/// <param name="State">As the list shows it.</param>
-/// <param name="Color">Error or Warning for an entry that fails.</param>
-/// <param name="Unread">Records that wait for the entry.</param>
+/// <param name="State">The state label shown in the list.</param>
+/// <param name="Color">Error or Warning for a failing entry.</param>
+/// <param name="Unread">The entry's lag in records.</param>
 public sealed record ListEntry(string Name, string State, Color Color = Color.Default, long Unread = 0)
 {
     /// <param name="state">Null for any.</param>

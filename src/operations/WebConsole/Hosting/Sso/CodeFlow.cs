@@ -13,15 +13,15 @@ using Milena.WebConsole.Texts;
 namespace Milena.WebConsole.Hosting.Sso;
 
 /// <summary>
-/// Turns a visit to the provider into a session. ASP.NET Core's handler does the code flow, with PKCE, state and nonce.
+/// Logs users in with the OpenID Connect code flow. ASP.NET Core's handler takes care of PKCE, state and nonce.
 /// </summary>
 internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
 {
     private const string CallbackPath = "/sso/callback";
 
     /// <summary>
-    /// Browsers share cookies between the ports of a host. The prefix keeps other hosts of the domain from setting this
-    /// one.
+    /// The session cookie's name. It includes the port, because browsers share cookies between the ports of a host.
+    /// The <c>__Host-</c> prefix prevents other hosts in the domain from setting the cookie.
     /// </summary>
     public string CookieName => $"{(HasTls ? "__Host-" : "")}milena-session-{Settings.Url.Port}";
 
@@ -54,7 +54,8 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
     {
         try
         {
-            // Asking each time tells the user that the provider is down, where a redirect would only hang.
+            // Run discovery on every login, so that the user sees an error instead of a hanging redirect if the
+            // provider is down.
             var discovery = await provider.Client.DiscoverAsync(context.RequestAborted);
             var scopes = (Settings.Scopes ?? OidcClient.DefaultScopes(discovery)).Split(' ').Union(["openid"]);
             await context.ChallengeAsync(
@@ -75,7 +76,7 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         options.ClientId = Settings.ClientId;
         options.ClientSecret = Settings.ClientSecret;
         options.ResponseType = "code";
-        // The default is a POST from the provider's site, which the console rejects like any other site's.
+        // The default mode is a form POST from the provider's site, which the console would reject as cross-site.
         options.ResponseMode = "query";
         // A provider may offer pushed requests and yet deny them to this client.
         options.PushedAuthorizationBehavior = PushedAuthorizationBehavior.Disable;
@@ -96,7 +97,7 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         };
     }
 
-    /// <summary>Behind a proxy that ends TLS, only the console's URL tells whether the browser has it.</summary>
+    /// <summary>Decides by the public URL, as the request's scheme is wrong behind a TLS-terminating proxy.</summary>
     private void SetCookiePolicy(CookieBuilder cookie)
     {
         cookie.SameSite = SameSiteMode.Lax;
@@ -116,7 +117,7 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
         return Task.CompletedTask;
     }
 
-    /// <summary>Runs before the handler's own checks, whose messages leave out what is wrong.</summary>
+    /// <summary>Validates the ID token before the handler does, because the handler's errors omit the cause.</summary>
     private async Task ReadTokensAsync(TokenResponseReceivedContext context)
     {
         var tokens = context.TokenEndpointResponse;
@@ -126,7 +127,7 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
 
     private async Task OpenSessionAsync(TicketReceivedContext context)
     {
-        // The new cookie replaces the old one, so a logout would no longer reach the tabs of the old session.
+        // End any previous session. Its cookie is about to be replaced, so a logout would no longer reach its tabs.
         sessions.Find((await context.HttpContext.AuthenticateAsync()).Principal)?.End();
         context.Principal = sessions.Add(context.HttpContext.Features.Get<SsoSession>()!);
     }

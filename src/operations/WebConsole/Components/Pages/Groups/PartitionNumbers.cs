@@ -3,10 +3,10 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Components.Pages.Groups;
 
-/// <summary>Numbers of partitions as people write them: 0, 3-5.</summary>
+/// <summary>Formats and parses partition lists such as "0, 3-5".</summary>
 internal static class PartitionNumbers
 {
-    /// <summary>No topic has more partitions. The limit keeps a mistyped range from filling the memory.</summary>
+    /// <summary>Exceeds any real partition number, and keeps a mistyped range from exhausting memory.</summary>
     private const int MaxPartitions = 1_000_000;
 
     public static string Write(IEnumerable<int> partitions)

@@ -4,7 +4,7 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Components.Pages.Messages;
 
-/// <summary>Which messages a page shows, as it stands in the page's address and in the form above them.</summary>
+/// <summary>The search options of the messages page, as stored in its URL and edited in its form.</summary>
 public sealed record MessageChoice
 {
     public const int DefaultLimit = 50;
@@ -24,7 +24,7 @@ public sealed record MessageChoice
 
     public string? Where { get; init; }
 
-    /// <summary>Numbers with commas in between; null for all.</summary>
+    /// <summary>Comma-separated partition numbers; null for all partitions.</summary>
     public string? Partitions { get; init; }
 
     public int Limit { get; init; } = DefaultLimit;
@@ -36,7 +36,7 @@ public sealed record MessageChoice
     /// <summary>Whether new messages appear as they come.</summary>
     public bool IsLive { get; init; }
 
-    /// <summary>Whether the search also reads where messages of its condition are unlikely.</summary>
+    /// <summary>Whether the search also reads partitions and ranges that are unlikely to match.</summary>
     public bool ReadsAll { get; init; }
 
     /// <summary>
@@ -47,7 +47,7 @@ public sealed record MessageChoice
     /// <summary>The lowest version to show of that key, or <see cref="Latest"/>; null for the first.</summary>
     public string? Version { get; init; }
 
-    /// <summary>Whether every message of the topic fits.</summary>
+    /// <summary>Whether the options select all messages of the topic, without any filter.</summary>
     public bool IsOfAll =>
         From is RecordStart.Newest or RecordStart.Oldest && (Key ?? Value ?? Header ?? Where ?? Partitions) is null;
 
@@ -85,7 +85,7 @@ public sealed record MessageChoice
         };
     }
 
-    /// <summary>The prefix keeps the empty key from being an empty parameter.</summary>
+    /// <summary>Encodes a key for the URL. The 0x prefix keeps an empty key from becoming an empty parameter.</summary>
     public static string LookupOf(byte[] key) => $"0x{Convert.ToHexStringLower(key)}";
 
     /// <exception cref="FormatException"><see cref="Lookup"/> is not what <see cref="LookupOf"/> writes.</exception>
@@ -103,7 +103,7 @@ public sealed record MessageChoice
     /// <exception cref="FormatException"><see cref="Version"/> is no offset.</exception>
     public long? ReadVersion() => Version == Latest ? null : ReadOffset(Version ?? "0");
 
-    /// <exception cref="FormatException">Something cannot be read. The message names it.</exception>
+    /// <exception cref="FormatException">An option is invalid. The message says which.</exception>
     public RecordQuery ToQuery(string topic, int maxText)
     {
         var offset = From == RecordStart.Offset ? ReadOffset(At) : 0;

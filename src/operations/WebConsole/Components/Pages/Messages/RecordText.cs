@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Milena.WebConsole.Components.Pages.Messages;
 
-/// <summary>How JSON and bytes of records are written for people.</summary>
+/// <summary>Formats the JSON and bytes of records for display.</summary>
 internal static class RecordText
 {
     /// <summary>The most levels that a record's JSON has.</summary>
@@ -14,7 +14,7 @@ internal static class RecordText
     public static JsonSerializerOptions Indented { get; } =
         new() { WriteIndented = true, MaxDepth = MaxDepth, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Lines of 16 bytes, each with its position and with the letters that the bytes are in ASCII.</summary>
+    /// <summary>Creates a hex dump with 16 bytes per line, each line with its position and ASCII text.</summary>
     public static string Dump(string hex, int maxBytes)
     {
         const int width = 16;

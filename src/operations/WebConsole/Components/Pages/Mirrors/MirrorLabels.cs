@@ -28,7 +28,7 @@ internal static class MirrorLabels
         _ => Color.Default,
     };
 
-    /// <summary>A lag that is not known never looks like none.</summary>
+    /// <summary>Formats the lag. An unknown lag is never shown as zero.</summary>
     public static string RecordsOf(MirrorTopicStatus topic) =>
         topic.RecordsBehind is { } records ? Amounts.Count(records) : DescribeMissingLag(topic);
 

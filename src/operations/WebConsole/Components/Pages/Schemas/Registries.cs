@@ -7,7 +7,7 @@ namespace Milena.WebConsole.Components.Pages.Schemas;
 
 internal static class Registries
 {
-    /// <summary>The cluster's schemas; null where the node serves none.</summary>
+    /// <summary>Creates a schema registry client; null if no registry is available.</summary>
     public static SubjectRegistry? SchemasOf(ClusterAccess cluster) =>
         cluster.Clients.Registry is { } address ? new SubjectRegistry(cluster.Http, address) : null;
 
@@ -31,7 +31,7 @@ internal static class Registries
         return new SchemaRegistryClient(address.AbsoluteUri, options);
     }
 
-    /// <summary>Where a subject has its page. Its name may hold any character.</summary>
+    /// <summary>Returns the URL of a subject's page. The name is escaped, as it may contain any character.</summary>
     public static string AddressOf(string subject, int? version = null)
     {
         var address = $"schema?subject={Uri.EscapeDataString(subject)}";

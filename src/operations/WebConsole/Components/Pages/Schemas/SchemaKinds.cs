@@ -1,6 +1,6 @@
 namespace Milena.WebConsole.Components.Pages.Schemas;
 
-/// <summary>The kinds of schemas, as registries and as people name them.</summary>
+/// <summary>The registry's schema types and their display names.</summary>
 internal static class SchemaKinds
 {
     public static IReadOnlyList<string> All { get; } = ["AVRO", "JSON", "PROTOBUF"];

@@ -7,14 +7,14 @@ namespace Milena.WebConsole.Components.Pages.Schemas;
 /// </summary>
 internal static partial class SchemaSyntax
 {
-    /// <summary>A longer text gets no colours, because the node keeps an element for each token.</summary>
+    /// <summary>Longer texts are not highlighted, because the server holds a rendered element for each token.</summary>
     private const int MaxLength = 200_000;
 
     private const string Quoted = """ "(?>(\\.|[^"\\\n])*) """;
     private const string Literal = @"(?<literal> -?\b\d[\w.+-]* | \b(true|false|null)\b )";
     private const RegexOptions Options = RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture;
 
-    /// <param name="Kind">The end of its CSS class; null for plain text.</param>
+    /// <param name="Kind">The suffix of the token's CSS class; null for plain text.</param>
     public readonly record struct Token(string Text, string? Kind);
 
     /// <param name="type">AVRO, JSON or PROTOBUF.</param>

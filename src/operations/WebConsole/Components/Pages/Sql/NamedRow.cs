@@ -1,8 +1,8 @@
 namespace Milena.WebConsole.Components.Pages.Sql;
 
 /// <summary>
-/// A table's row that equals each later version of itself. The table then keeps its elements, and with them a click in
-/// progress.
+/// A table row that is compared by name only. When the data is refreshed, the table then reuses the row's elements, so
+/// a click in progress is not lost.
 /// </summary>
 internal sealed record NamedRow<T>(string Name, T Value)
 {

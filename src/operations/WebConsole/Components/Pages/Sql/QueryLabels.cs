@@ -5,10 +5,10 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Components.Pages.Sql;
 
-/// <summary>Says the state of a persistent query to users that do not know Kafka.</summary>
+/// <summary>Describes the state of a persistent query for users who are not familiar with Kafka.</summary>
 internal static class QueryLabels
 {
-    /// <param name="lag">That of the query's group; null if the user may not see it.</param>
+    /// <param name="lag">The lag of the query's consumer group; null if the user may not see it.</param>
     public static string Explain(CatalogQuery query, GroupLag? lag)
     {
         var stateFormat = query.State switch

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.WebConsole.Components.Pages.Sql;
 
-/// <summary>A file in memory that reserves each buffer before it allocates it. It owns the reservation.</summary>
+/// <summary>A memory stream that reserves each buffer in a memory budget first. It owns the reservation.</summary>
 internal sealed class ReservedStream(MemoryReservation memory) : MemoryStream
 {
     /// <exception cref="MemoryLimitException">The budget lacks the bytes.</exception>

@@ -5,7 +5,7 @@ using Milena.WebConsole.Texts;
 
 namespace Milena.WebConsole.Components.Pages.Topics;
 
-/// <summary>Writes settings as people read them.</summary>
+/// <summary>Formats settings for display.</summary>
 internal static class SettingValues
 {
     public static string Describe(ConfigEntry setting) =>
