@@ -2,9 +2,9 @@ using System.Net;
 
 namespace Milena.WebConsole;
 
-/// <summary>A further cluster that the console shows, below <c>/clusters/NAME/</c>.</summary>
-/// <param name="Name">Letters, digits, dots, dashes and underscores.</param>
-/// <param name="NeedsLogin">Whether each user logs in there. The console has no password of its own for it.</param>
+/// <summary>An additional cluster that the console shows under <c>/clusters/NAME/</c>.</summary>
+/// <param name="Name">The cluster's name, made of letters, digits, dots, dashes and underscores.</param>
+/// <param name="NeedsLogin">Whether each user must log in to that cluster. The console stores no credentials.</param>
 /// <param name="Connect">
 /// Creates a client and service addresses for a login, or for none. The console disposes the client.
 /// </param>

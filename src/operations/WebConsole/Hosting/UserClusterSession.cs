@@ -13,7 +13,7 @@ internal sealed class UserClusterSession : IAsyncDisposable
     private readonly Lazy<HttpClient> _http;
     private readonly ClusterMonitor _monitor;
 
-    /// <param name="ownsClient">Whether this view disposes the client.</param>
+    /// <param name="ownsClient">Whether this session disposes the client.</param>
     public UserClusterSession(ClusterClients clients, bool ownsClient)
     {
         var handler = clients.Handler
@@ -57,7 +57,7 @@ internal sealed class UserClusterSession : IAsyncDisposable
     public HttpClient Http => _http.Value;
 
     /// <returns>Null where the node serves no SQL.</returns>
-    /// <remarks>Its HttpClient needs no disposal, because this view owns and disposes the handler.</remarks>
+    /// <remarks>The client's HttpClient needs no disposal, because this session owns the handler.</remarks>
     public SqlClient? OpenSql()
     {
         if (Clients.Sql is not { } address)

@@ -16,13 +16,13 @@ using Milena.WebConsole.Texts;
 namespace Milena.WebConsole.Hosting.Sso;
 
 /// <summary>
-/// Admits requests by their session, and sends browsers without one to the login. Other credentials go on to the web
-/// host.
+/// Authenticates requests by their session cookie, and sends browsers without a session to the login. Requests with
+/// other credentials are left to the web host.
 /// </summary>
 internal sealed class SingleSignOn
 {
     /// <summary>
-    /// At the root, because a browser sends a password unasked only below the folder that has asked for it.
+    /// This path is at the root, because browsers resend basic credentials only below the folder that requested them.
     /// </summary>
     private const string PasswordPath = "/password-login";
 
@@ -103,7 +103,7 @@ internal sealed class SingleSignOn
         }
         else if (context.Connection.ClientCertificate is null && request.Cookies.ContainsKey(_flow.CookieName))
         {
-            // With a challenge, a tab that reconnects would open the browser's password dialog.
+            // Return 401 without a challenge, which would open the password dialog in a reconnecting tab.
             context.Response.StatusCode = StatusCodes.Status401Unauthorized;
         }
         else
@@ -115,7 +115,7 @@ internal sealed class SingleSignOn
     private Task OfferLoginAsync(HttpContext context)
     {
         var query = QueryString.Create("return", context.Request.GetEncodedPathAndQuery());
-        // The login begins under the name that it returns to, or its cookies would be missing there.
+        // Start the login at the public URL. The provider redirects back to that host, which needs the login's cookies.
         var login = $"{Url.AbsoluteUri}sso/login{query}";
         if (!_hasPasswords)
         {
@@ -162,7 +162,8 @@ internal sealed class SingleSignOn
     }
 
     /// <summary>
-    /// An open page makes no further requests, so its connection renews the session, and is closed when the grant ends.
+    /// Serves a Blazor connection. An open page makes no further requests, so this method renews the session, and
+    /// aborts the connection when the grant ends.
     /// </summary>
     private static async Task ServeCircuitAsync(
         HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
@@ -184,7 +185,7 @@ internal sealed class SingleSignOn
         }
     }
 
-    /// <summary>Tells <c>console.js</c> whether a lost connection is due to the login.</summary>
+    /// <summary>Reports the session state, so that <c>console.js</c> can tell why a connection was lost.</summary>
     private async Task WriteGrantAsync(HttpContext context)
     {
         var session = _sessions.Find(context.User);
@@ -208,7 +209,7 @@ internal sealed class SingleSignOn
         var grant = session.Grant;
         if (context.Request.Query["grant"] != grant.Id)
         {
-            // The link is old, or on another site.
+            // The link is outdated or comes from another site, so ask the user to confirm the logout.
             await PlainPage.WriteAsync(
                 context, StatusCodes.Status200OK, grant.User.Name, "", (CommonTexts.LogOut, $"?grant={grant.Id}"));
             return;

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Components.Server.Circuits;
 namespace Milena.WebConsole.Hosting.Sso;
 
 /// <summary>
-/// A circuit outlives its connection. This keeps a browser from resuming it, with the old rights, after its grant has
-/// ended.
+/// Prevents a browser from resuming a Blazor circuit with its old permissions after its <see cref="SsoGrant"/> has
+/// ended. This is needed because a circuit outlives its connection.
 /// </summary>
 internal sealed class SsoCircuit(SsoSessions sessions, AuthenticationStateProvider authentication) : CircuitHandler
 {
@@ -48,7 +48,7 @@ internal sealed class SsoCircuit(SsoSessions sessions, AuthenticationStateProvid
         return _renewing;
     }
 
-    /// <summary>With long polling, a connection also outlives its requests.</summary>
+    /// <summary>Ignores input after the grant has ended, as a long-polling connection outlives its requests.</summary>
     public override Func<CircuitInboundActivityContext, Task> CreateInboundActivityHandler(
         Func<CircuitInboundActivityContext, Task> next) =>
         context => HasEnded ? Task.CompletedTask : next(context);

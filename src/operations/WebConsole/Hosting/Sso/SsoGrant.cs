@@ -3,8 +3,8 @@ using Milena.Security;
 namespace Milena.WebConsole.Hosting.Sso;
 
 /// <summary>
-/// A session's user with one set of groups. An open page keeps the rights that it began with, so it ends with its
-/// grant.
+/// A session's user with a fixed set of groups. An open page keeps the permissions that it started with, so the page
+/// is disconnected when its grant ends.
 /// </summary>
 internal sealed class SsoGrant(Principal user)
 {
@@ -12,7 +12,7 @@ internal sealed class SsoGrant(Principal user)
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>No credential, but unknown to other sites.</summary>
+    /// <summary>A random id. It is not a credential, but other sites cannot guess it.</summary>
     public string Id { get; } = Guid.NewGuid().ToString("N");
 
     public Principal User => user;

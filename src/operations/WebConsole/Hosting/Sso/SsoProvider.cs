@@ -6,7 +6,7 @@ using Milena.Security.Tokens;
 
 namespace Milena.WebConsole.Hosting.Sso;
 
-/// <summary>A valid ID token, and what it says.</summary>
+/// <summary>A validated ID token, with its user and expiry time.</summary>
 internal sealed record IdToken(string Text, Principal User, DateTimeOffset ValidUntil);
 
 /// <summary>

@@ -5,7 +5,7 @@ namespace Milena.WebConsole.Hosting.Sso;
 
 /// <summary>The login of one browser, with its tokens. Thread-safe.</summary>
 /// <remarks>
-/// Only requests and connected pages renew it, so the provider's idle timeout applies once all tabs are closed.
+/// Only requests and connected pages renew the session, so the provider's idle timeout applies once all tabs close.
 /// </remarks>
 internal sealed class SsoSession
 {
@@ -30,7 +30,7 @@ internal sealed class SsoSession
         ScheduleRenewal();
     }
 
-    /// <summary>The newest grant. Once that has ended, so has the session.</summary>
+    /// <summary>The current grant. If it has ended, the session has ended too.</summary>
     public SsoGrant Grant => _grant;
 
     public bool IsLoggedOut => _isLoggedOut;
@@ -39,7 +39,7 @@ internal sealed class SsoSession
 
     private DateTimeOffset Now => _provider.Clock.Now;
 
-    /// <summary>The provider states a token's end by the wall clock.</summary>
+    /// <summary>Uses the wall clock, because the token's expiry is an absolute time from the provider.</summary>
     private TimeSpan TokenTimeLeft => _idToken.ValidUntil - _provider.Options.Time.GetUtcNow();
 
     /// <summary>
@@ -145,7 +145,7 @@ internal sealed class SsoSession
         }
     }
 
-    /// <summary>Half of the remaining time leaves room for further attempts while the provider is down.</summary>
+    /// <summary>Renews by half of the token's remaining lifetime, to allow retries if the provider is down.</summary>
     private void ScheduleRenewal()
     {
         var pauseTicks = Math.Max(TokenTimeLeft.Ticks / 2, MinPause.Ticks);

@@ -6,7 +6,7 @@ using Milena.Security;
 namespace Milena.WebConsole.Hosting.Sso;
 
 /// <summary>
-/// The sessions of this node. A cookie holds only a session's key, so a copy of it is worthless after the logout.
+/// This node's sessions. A cookie holds only a session key, so a copied cookie is useless after logout.
 /// </summary>
 internal sealed class SsoSessions
 {
@@ -34,7 +34,7 @@ internal sealed class SsoSessions
     /// <returns>Null if the grant is replaced, or its session removed.</returns>
     public SsoSession? FindByGrant(string id) => _sessions.Values.FirstOrDefault(session => session.Grant.Id == id);
 
-    /// <summary>Keeps the sessions that were used last.</summary>
+    /// <summary>Evicts sessions beyond a limit: ended sessions first, then the least recently used.</summary>
     private void EvictSessions(IEnumerable<KeyValuePair<string, SsoSession>> sessions, int keep)
     {
         var ranked = sessions.OrderBy(entry => entry.Value.Grant.Ended.IsCompleted)
