@@ -80,7 +80,7 @@ internal sealed class Broker : IAsyncDisposable
         _process.Dispose();
     }
 
-    /// <param name="log">Gets the standard output. Errors go to this program's own.</param>
+    /// <param name="log">The file that receives the standard output. Standard error is not redirected.</param>
     private static Process Start(string log, string program, string[] arguments)
     {
         var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;

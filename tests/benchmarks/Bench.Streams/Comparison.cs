@@ -5,9 +5,10 @@ using System.Text.Json;
 namespace Milena.Bench.Streams;
 
 /// <summary>
-/// Measures rows with Milena.Streams and Kafka Streams in turns, on a broker of Milena and one of Kafka.
+/// Runs each benchmark case (a <see cref="Row"/> of the result table) alternately with Milena.Streams and Kafka
+/// Streams, against both a Milena broker and a Kafka broker.
 /// </summary>
-/// <param name="options">The command line's, by their names without dashes.</param>
+/// <param name="options">The command-line options, keyed by name without the leading dashes.</param>
 internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
 {
     public static readonly string[] Options =
@@ -65,24 +66,24 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
 
     private async Task MeasureAsync(Row row)
     {
-        var isOnce = options.ContainsKey("exactly-once");
+        var isExactlyOnce = options.ContainsKey("exactly-once");
         var isInMemory = options.ContainsKey("kafka-in-memory") && row.StateMegabytes == 0;
-        using var milena = IsSelected("libraries", "milena") ? Library.StartMilena(row, isOnce) : null;
+        using var milena = IsSelected("libraries", "milena") ? Library.StartMilena(row, isExactlyOnce) : null;
         using var kafka = IsSelected("libraries", "kafka")
-            ? Library.StartKafka(GetRequiredOption("kafka-libs"), _folder, row, isInMemory, isOnce)
+            ? Library.StartKafka(GetRequiredOption("kafka-libs"), _folder, row, isInMemory, isExactlyOnce)
             : null;
         List<Library> libraries = [.. new[] { milena, kafka }.OfType<Library>()];
         // Warm up with many small applications, so that the code of a start and of a commit is compiled too.
-        var small = row.Times(row.IsRestore ? 0.05 : 0.5);
-        var smallName = $"{row.Name}-warm";
+        var warmUpRow = row.Times(row.IsRestore ? 0.05 : 0.5);
+        var warmUpName = $"{row.Name}-warm";
         await Task.WhenAll(
-            [FillAsync(_brokers[0], small, smallName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
+            [FillAsync(_brokers[0], warmUpRow, warmUpName), .. _brokers.Select(broker => FillAsync(broker, row, row.Name))]);
         foreach (var library in libraries)
         {
             for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun).TotalSeconds
                 < GetNumberOption("warm-up", 7);)
             {
-                await RunAsync(library, _brokers[0], small, smallName, isChecked: false);
+                await RunAsync(library, _brokers[0], warmUpRow, warmUpName, isChecked: false);
             }
         }
 

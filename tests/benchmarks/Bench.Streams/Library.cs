@@ -3,8 +3,8 @@ using Milena.Client;
 
 namespace Milena.Bench.Streams;
 
-/// <summary>What one application took.</summary>
-/// <param name="Result">The same text for the same results.</param>
+/// <summary>The measurements of one application run.</summary>
+/// <param name="Result">A summary of the output. Runs with equal output have equal summaries.</param>
 /// <param name="AllocatedBytes">0 for Kafka Streams.</param>
 internal sealed record Pass(TimeSpan Time, TimeSpan ProcessorTime, long AllocatedBytes, string Result);
 
@@ -23,15 +23,15 @@ internal sealed class Library(string name, Process process) : IDisposable
 
     public long PeakMegabytes => process.PeakWorkingSet64 >> 20;
 
-    public static Library StartMilena(Row row, bool isOnce) =>
-        Start(Milena, Environment.ProcessPath!, ["passes", row.Topology, $"{row.StateMegabytes}", $"{isOnce}"]);
+    public static Library StartMilena(Row row, bool isExactlyOnce) =>
+        Start(Milena, Environment.ProcessPath!, ["passes", row.Topology, $"{row.StateMegabytes}", $"{isExactlyOnce}"]);
 
     /// <param name="libraries">The folder with Kafka's jars.</param>
     /// <param name="folder">A temporary folder, for the compiled classes.</param>
     /// <param name="isInMemory">
     /// Whether in-memory stores replace RocksDB, which is the default of Kafka Streams.
     /// </param>
-    public static Library StartKafka(string libraries, string folder, Row row, bool isInMemory, bool isOnce)
+    public static Library StartKafka(string libraries, string folder, Row row, bool isInMemory, bool isExactlyOnce)
     {
         var jars = Path.Combine(libraries, "*");
         var classes = Path.Combine(folder, "classes");
@@ -41,7 +41,7 @@ internal sealed class Library(string name, Process process) : IDisposable
         }
 
         var classPath = $"{classes}{Path.PathSeparator}{jars}";
-        return Start(Kafka, "java", ["-Xmx2g", "-cp", classPath, "Passes", row.Topology, $"{isInMemory}", $"{isOnce}"]);
+        return Start(Kafka, "java", ["-Xmx2g", "-cp", classPath, "Passes", row.Topology, $"{isInMemory}", $"{isExactlyOnce}"]);
     }
 
     /// <summary>
@@ -105,13 +105,13 @@ internal sealed class Library(string name, Process process) : IDisposable
         await process.StandardInput.WriteLineAsync(line);
         await ExpectAsync("begun", timeout.Token);
         var begun = Stopwatch.GetTimestamp();
-        var before = ProcessorTime();
+        var cpuTimeBefore = ProcessorTime();
         await ExpectAsync("done", timeout.Token);
         await finish(timeout.Token);
         var time = Stopwatch.GetElapsedTime(begun);
-        var used = ProcessorTime() - before;
+        var cpuTime = ProcessorTime() - cpuTimeBefore;
         var closed = await ExpectAsync("closed", timeout.Token);
-        return new Pass(time, used, long.Parse(closed[2], null), $"a store with the checksum {closed[1]}");
+        return new Pass(time, cpuTime, long.Parse(closed[2], null), $"a store with the checksum {closed[1]}");
     }
 
     private TimeSpan ProcessorTime()
@@ -120,7 +120,10 @@ internal sealed class Library(string name, Process process) : IDisposable
         return process.TotalProcessorTime;
     }
 
-    /// <summary>Passes other lines on, such as the library's log.</summary>
+    /// <summary>
+    /// Returns the words of the next output line that starts with <paramref name="word"/>. Other lines, such as the
+    /// library's log, are forwarded to standard error.
+    /// </summary>
     private async Task<string[]> ExpectAsync(string word, CancellationToken cancellationToken)
     {
         while (await process.StandardOutput.ReadLineAsync(cancellationToken) is { } line)

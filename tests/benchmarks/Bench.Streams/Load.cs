@@ -29,7 +29,7 @@ internal static class Load
     };
 
     public static async Task<int> RunAsync(
-        string address, string application, string topology, string? folder, bool isOnce)
+        string address, string application, string topology, string? folder, bool isExactlyOnce)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
@@ -40,10 +40,10 @@ internal static class Load
         var builder = new StreamsBuilder();
         Topologies[topology](builder);
         await using var client = MilenaClient.Connect(address);
-        var commitInterval = TimeSpan.FromMilliseconds(isOnce ? 100 : 1000);
+        var commitInterval = TimeSpan.FromMilliseconds(isExactlyOnce ? 100 : 1000);
         var options = new StreamsOptions
         {
-            ExactlyOnce = isOnce,
+            ExactlyOnce = isExactlyOnce,
             CommitInterval = commitInterval,
             PurgeInterval = TimeSpan.FromSeconds(1),
             StandbyReplicas = 1,

@@ -18,7 +18,7 @@ internal static class Passes
     /// <summary>The distance between the keys of a restored store that go into its checksum.</summary>
     private const int SampleEvery = 997;
 
-    public static async Task<int> RunAsync(string topology, int stateMegabytes, bool isOnce)
+    public static async Task<int> RunAsync(string topology, int stateMegabytes, bool isExactlyOnce)
     {
         while (Console.ReadLine()?.Split(' ', 5) is [var address, var application, var input, var count, var folder])
         {
@@ -42,7 +42,7 @@ internal static class Passes
             });
             var options = new StreamsOptions
             {
-                ExactlyOnce = isOnce,
+                ExactlyOnce = isExactlyOnce,
                 EmitsEagerly = false,
                 // Kafka Streams has 10 MiB for all its stores together.
                 CacheBytes = (10 << 20) / Topics.Partitions,
@@ -74,11 +74,11 @@ internal static class Passes
         return 0;
     }
 
-    private static StreamsBuilder Build(string topology, string input, string output, Action<string, string> count)
+    private static StreamsBuilder Build(string topology, string input, string output, Action<string, string> onRecord)
     {
         var builder = new StreamsBuilder();
-        var records = builder.Stream<string, string>(input).Peek(count);
-        KStream<string, string> Others() => builder.Stream<string, string>($"{input}-others").Peek(count);
+        var records = builder.Stream<string, string>(input).Peek(onRecord);
+        KStream<string, string> CreateJoinInput() => builder.Stream<string, string>($"{input}-others").Peek(onRecord);
         static string Join(string value, string other) => string.Concat(value.AsSpan(0, 8), other.AsSpan(0, 8));
         switch (topology)
         {
@@ -86,10 +86,10 @@ internal static class Passes
                 records.Filter((_, value) => value.StartsWith("RED", StringComparison.Ordinal)).To(output);
                 break;
             case "table-join":
-                records.Join(Others().ToTable("table"), Join).To(output);
+                records.Join(CreateJoinInput().ToTable("table"), Join).To(output);
                 break;
             case "stream-join":
-                records.Join(Others(), Join, JoinWindows.Of(TimeSpan.FromSeconds(1))).To(output);
+                records.Join(CreateJoinInput(), Join, JoinWindows.Of(TimeSpan.FromSeconds(1))).To(output);
                 break;
             case "count" or "restore":
                 records.GroupByKey().Count("counts").ToStream().To(output);

@@ -20,9 +20,9 @@ var help = $"""
              runs an application for tests until it is ended; FOLDER takes state that needs more than 1 MB
     """;
 
-const string once = "--exactly-once";
-var isOnce = args.Contains(once);
-switch (args.Where(argument => argument != once).ToArray())
+const string exactlyOnceFlag = "--exactly-once";
+var hasExactlyOnceFlag = args.Contains(exactlyOnceFlag);
+switch (args.Where(argument => argument != exactlyOnceFlag).ToArray())
 {
     case ["compare", ..]:
         var options = args[1..].Select(option => option.TrimStart('-').Split('=', 2)).ToList();
@@ -37,9 +37,9 @@ switch (args.Where(argument => argument != once).ToArray())
     case ["sql", var milena, var records]:
         return await SqlComparison.RunAsync(milena, int.Parse(records, null));
     case ["run", var address, var application, var topology]:
-        return await Load.RunAsync(address, application, topology, null, isOnce);
+        return await Load.RunAsync(address, application, topology, null, hasExactlyOnceFlag);
     case ["run", var address, var application, var topology, var folder]:
-        return await Load.RunAsync(address, application, topology, folder, isOnce);
+        return await Load.RunAsync(address, application, topology, folder, hasExactlyOnceFlag);
     default:
         return PrintUsage();
 }

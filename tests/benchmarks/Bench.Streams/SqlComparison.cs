@@ -11,7 +11,7 @@ using Milena.Streams;
 namespace Milena.Bench.Streams;
 
 /// <summary>
-/// The processor time of a persistent query beside that of the same topology in C#, with the same records and results.
+/// Compares the CPU time of a persistent SQL query with that of an equivalent C# topology on the same records.
 /// </summary>
 internal static class SqlComparison
 {
@@ -67,18 +67,18 @@ internal static class SqlComparison
                 return 1;
             }
 
-            var hand = new List<double>();
-            var sql = new List<double>();
+            var handWrittenSeconds = new List<double>();
+            var sqlSeconds = new List<double>();
             for (var turn = 0; turn < Turns; turn++)
             {
-                hand.Add(await MeasureAsync(client, byHand, records));
-                sql.Add(await MeasureAsync(client, queries[name], records));
+                handWrittenSeconds.Add(await MeasureAsync(client, byHand, records));
+                sqlSeconds.Add(await MeasureAsync(client, queries[name], records));
             }
 
-            var ofHand = hand.Order().ElementAt(Turns / 2);
-            var ofSql = sql.Order().ElementAt(Turns / 2);
+            var handWrittenMedian = handWrittenSeconds.Order().ElementAt(Turns / 2);
+            var sqlMedian = sqlSeconds.Order().ElementAt(Turns / 2);
             Console.WriteLine(
-                string.Format(CultureInfo.InvariantCulture, Columns, name, ofHand, ofSql, ofHand / ofSql, expected));
+                string.Format(CultureInfo.InvariantCulture, Columns, name, handWrittenMedian, sqlMedian, handWrittenMedian / sqlMedian, expected));
         }
 
         return 0;
@@ -154,7 +154,7 @@ internal static class SqlComparison
         await client.Producer.FlushAsync();
     }
 
-    /// <summary>The topics are there already, and the queries are run by the comparison.</summary>
+    /// <summary>A stub host: the benchmark creates the topics and runs the queries itself.</summary>
     private sealed class Host : IStreamHost
     {
         public ISchemaRegistry? Schemas => null;

@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.Bench.Streams;
 
 /// <summary>
-/// Writes the input of a row, and reads what a library has made of it. Every broker gets the same records.
+/// Writes the input topics of a benchmark case and summarizes its output. Every broker gets the same records.
 /// </summary>
 internal static class Topics
 {
@@ -14,8 +14,8 @@ internal static class Topics
     private const int RecordsPerMillisecond = 10;
 
     /// <summary>
-    /// Recent enough for the retention of topics, and the same for a day, so that the checksums of two runs can be
-    /// compared.
+    /// The first record timestamp. It is recent, so retention does not delete the records, and constant for a day, so
+    /// the checksums of two runs can be compared.
     /// </summary>
     private static readonly DateTimeOffset Start = new(DateTime.UtcNow.AddHours(-1).Date);
 
@@ -43,8 +43,8 @@ internal static class Topics
     }
 
     /// <summary>
-    /// Writes the changelog that an application would have left with a count for each key. Its input is empty, and has
-    /// its name.
+    /// Writes a changelog with one count per key, as a previous run of the application would have. Also creates an
+    /// empty input topic named after the application.
     /// </summary>
     public static async Task FillChangelogAsync(MilenaClient client, string application, int keys)
     {

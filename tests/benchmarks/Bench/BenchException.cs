@@ -1,6 +1,6 @@
 namespace Milena.Bench;
 
-/// <summary>Why the program ends early, in one line for the user.</summary>
+/// <summary>Ends the benchmark early with a one-line error message and an exit code.</summary>
 public sealed class BenchException(string message, int exitCode) : Exception(message)
 {
     /// <summary>A measurement failed: records were lost or refused.</summary>

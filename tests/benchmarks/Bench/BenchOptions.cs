@@ -18,7 +18,7 @@ public enum Command
     Share,
 }
 
-/// <summary>What the user typed after <c>bench</c>.</summary>
+/// <summary>The parsed command line of <c>bench</c>.</summary>
 public sealed record BenchOptions(Command Command, string Bootstrap)
 {
     private const int MaxRecordBytes = 64 << 20;
@@ -82,7 +82,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Null: <see cref="Duration"/> says when a run ends.</summary>
+    /// <summary>The number of records per run, or null to run for <see cref="Duration"/>.</summary>
     public long? Records { get; init; }
 
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(2);
@@ -90,7 +90,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
     /// <summary>Records a second; null: the command's default.</summary>
     public double? Rate { get; init; }
 
-    /// <summary>Null: the run's default.</summary>
+    /// <summary>The producer's linger time, or null for the run's default.</summary>
     public double? LingerMs { get; init; }
 
     public int BatchBytes { get; init; } = 1_000_000;
@@ -99,10 +99,10 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Ascending.</summary>
+    /// <summary>The cluster sizes to measure, in ascending order.</summary>
     public IReadOnlyList<int> Nodes { get; init; } = [3, 6, 9];
 
-    /// <summary>Of a group.</summary>
+    /// <summary>The number of group members.</summary>
     public int Members { get; init; } = 50;
 
     /// <summary>The broker's log directory.</summary>
@@ -113,7 +113,7 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
 
     public int Keys { get; init; } = 100_000;
 
-    /// <summary>Of the client, or of the nodes that are started here.</summary>
+    /// <summary>The <c>--set</c> values. They configure the client or, for <c>idle</c>, the started nodes.</summary>
     public IReadOnlyList<KeyValuePair<string, string>> Settings { get; init; } = [];
 
     public bool Json { get; init; }

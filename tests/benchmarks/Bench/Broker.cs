@@ -3,7 +3,7 @@ using Confluent.Kafka.Admin;
 
 namespace Milena.Bench;
 
-/// <summary>The broker under load: whether it responds, and the topics made on it, which are deleted again.</summary>
+/// <summary>An admin connection to the broker under test. Creates and deletes the benchmark's topics.</summary>
 internal sealed class Broker : IDisposable
 {
     public const string TopicPrefix = "bench-";
@@ -17,7 +17,7 @@ internal sealed class Broker : IDisposable
         _options = options;
     }
 
-    /// <exception cref="BenchException">Nobody responds, or the client refuses a setting.</exception>
+    /// <exception cref="BenchException">No broker responds, or the client rejects a setting.</exception>
     public static async Task<Broker> ConnectAsync(BenchOptions options)
     {
         var lastError = "";
@@ -42,8 +42,8 @@ internal sealed class Broker : IDisposable
         }
     }
 
-    /// <summary>Makes a topic that nobody else has, lets it be used, and deletes it whatever happens.</summary>
-    /// <param name="settings">Of the topic; null for the broker's.</param>
+    /// <summary>Runs <paramref name="use"/> with a new, uniquely named topic, and always deletes the topic.</summary>
+    /// <param name="settings">The topic configs, or null for the broker's defaults.</param>
     public async Task WithTopicAsync(
         int partitions, Func<string, Task> use, Dictionary<string, string>? settings = null)
     {
@@ -68,7 +68,7 @@ internal sealed class Broker : IDisposable
             new Dictionary<ConfigResource, List<ConfigEntry>> { [resource] = [entry] });
     }
 
-    /// <summary>A group whose members have left.</summary>
+    /// <summary>Deletes an empty group. A failure is only printed.</summary>
     public async Task DeleteGroupAsync(string group)
     {
         try

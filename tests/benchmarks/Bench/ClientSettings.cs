@@ -2,7 +2,7 @@ using Confluent.Kafka;
 
 namespace Milena.Bench;
 
-/// <summary>Settings that all clients of a run share; what the user set goes last and wins.</summary>
+/// <summary>Settings shared by all clients of a run. User settings are applied last and take precedence.</summary>
 internal static class ClientSettings
 {
     public static T Common<T>(T config, BenchOptions options)

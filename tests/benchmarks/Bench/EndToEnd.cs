@@ -1,8 +1,8 @@
 namespace Milena.Bench;
 
 /// <summary>
-/// Sends stamped records at a rate and reads them back beside it: the time from when each was due until a consumer has
-/// it.
+/// Measures end-to-end latency. Sends timestamped records at a fixed rate while a consumer reads them, and records the
+/// time from each record's scheduled send time until it is consumed.
 /// </summary>
 /// <remarks>Both ends are in this process, so that one clock measures both.</remarks>
 internal sealed class EndToEnd(BenchOptions options, Workload workload, string topic, double rate)
@@ -22,8 +22,8 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var read = RunOnDedicatedThread(() => Read(reader, reading.Token));
         var sent = RunOnDedicatedThread(() => Send(warmUp, limit, stop));
-        // Both are waited for, however they end: the reader releases the consumer before it is disposed, and a sender
-        // that failed says why.
+        // Wait for both tasks without throwing: the read task must stop using the consumer before it is disposed, and
+        // the sender's exception must be the one that is reported.
         await sent.ContinueWith(_ => { }, TaskScheduler.Default);
         if (!sent.IsCompletedSuccessfully)
         {
@@ -52,7 +52,7 @@ internal sealed class EndToEnd(BenchOptions options, Workload workload, string t
         return (start, sent);
     }
 
-    /// <returns>When the last record had come.</returns>
+    /// <returns>The timestamp at which the last record arrived.</returns>
     private long Read(TopicReader reader, CancellationToken stop)
     {
         long last = 0;

@@ -4,8 +4,8 @@ namespace Milena.Bench;
 
 /// <summary>Bounds the records that were handed to the client and are not acknowledged.</summary>
 /// <remarks>
-/// One sender. It is woken when half of the capacity is free, not for each record, which would cost a switch of threads
-/// every time.
+/// Supports a single sender. A blocked sender wakes up when half of the capacity is free, because waking it for every
+/// record would cost a context switch each time.
 /// </remarks>
 public sealed class InFlight(int bound) : IDisposable
 {
@@ -47,8 +47,8 @@ public sealed class InFlight(int bound) : IDisposable
         Interlocked.Exchange(ref _awaited, count);
         try
         {
-            // Reset before the count is read: what falls after that sets it again. One that was set late for an earlier
-            // wait wakes in vain.
+            // Reset the event before reading the count, so that no later decrement is missed. A late signal from an
+            // earlier wait only causes a spurious wake-up.
             for (_changed.Reset(); Count > count; _changed.Reset())
             {
                 var left = timeout - Stopwatch.GetElapsedTime(start);

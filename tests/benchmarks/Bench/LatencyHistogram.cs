@@ -2,13 +2,13 @@ using HdrHistogram;
 
 namespace Milena.Bench;
 
-/// <summary>Milliseconds.</summary>
+/// <summary>Latency percentiles in milliseconds.</summary>
 public sealed record Percentiles(double P50, double P95, double P99, double P999, double Max);
 
 /// <summary>
 /// Counts durations in buckets that grow with the value: a fixed few hundred KB, and an error below 0.1 % at any size.
 /// </summary>
-/// <remarks>One thread at a time. What took longer than an hour counts as an hour.</remarks>
+/// <remarks>Not thread-safe. Durations above one hour are recorded as one hour.</remarks>
 public sealed class LatencyHistogram(TimeProvider clock)
 {
     private const long MaxMicroseconds = 3_600_000_000;

@@ -2,13 +2,13 @@ using Confluent.Kafka;
 
 namespace Milena.Bench;
 
-/// <summary>What a stretch of sending came to.</summary>
+/// <summary>The measurements of one <see cref="LoadProducer.Send"/> call.</summary>
 internal sealed record Sent(long Records, TimeSpan Elapsed, Percentiles? Acknowledged, Percentiles? SendLag);
 
 /// <summary>One producer that fills a topic, at a rate or as fast as acknowledgements come back.</summary>
 internal sealed class LoadProducer : IDisposable
 {
-    // As the Java client's buffer.memory: what waits in the client is bounded, and with it the latency at full speed.
+    // Matches the Java client's buffer.memory. Limiting the buffered data also limits the latency at full speed.
     private const int MaxInFlightBytes = 32 << 20;
     private const int MaxInFlightRecords = 100_000;
     private const int RecordOverheadBytes = 1024;
@@ -31,7 +31,7 @@ internal sealed class LoadProducer : IDisposable
     private long _failures;
     private string _firstFailure = "";
 
-    /// <param name="keys">One of them, by chance, goes with each record; null for records without a key.</param>
+    /// <param name="keys">Each record gets a random key from this array. Null sends records without keys.</param>
     public LoadProducer(BenchOptions options, Workload workload, string topic, double? rate, byte[][]? keys = null)
     {
         _keys = keys;
@@ -48,7 +48,7 @@ internal sealed class LoadProducer : IDisposable
     }
 
     /// <summary>Sends until the limit and waits for every acknowledgement.</summary>
-    /// <param name="stamped">Writes into each record when it was due.</param>
+    /// <param name="stamped">Whether to write the scheduled send time into each record.</param>
     /// <exception cref="BenchException">Records were refused, or not acknowledged in time.</exception>
     public Sent Send(Limit limit, bool stamped, CancellationToken stop)
     {
@@ -57,7 +57,7 @@ internal sealed class LoadProducer : IDisposable
         var start = Clock.GetTimestamp();
         var pacer = new Pacer(Clock, _rate, PreciseSleep.For);
         var end = start + (long)(limit.Duration.TotalSeconds * Clock.TimestampFrequency);
-        // At a rate, time is a number of records: the late ones at the end are sent too.
+        // At a fixed rate, convert the duration to a record count, so that records behind schedule are still sent.
         var max = limit.Records ?? (_rate is { } rate ? (long)Math.Ceiling(rate * limit.Duration.TotalSeconds) : null);
         long records = 0;
         while ((max is { } count ? records < count : Clock.GetTimestamp() < end) && limit.IsOver?.Invoke() is not true)
@@ -80,7 +80,7 @@ internal sealed class LoadProducer : IDisposable
                 break;
             }
         }
-        // The client gives a record up after the timeout, so that each is accounted for before twice that.
+        // The client fails a record after one timeout, so every delivery report arrives within two timeouts.
         if (!_inFlight.WaitUntilEmpty(2 * _timeout))
         {
             throw CreateAckTimeoutError();
@@ -112,7 +112,7 @@ internal sealed class LoadProducer : IDisposable
                 BatchSize = options.BatchBytes,
                 MessageMaxBytes = Math.Max(DefaultMaxMessageBytes, workload.RecordBytes + RecordOverheadBytes),
                 MessageTimeoutMs = (int)options.Timeout.TotalMilliseconds,
-                // The bound is kept here: the client's own would respond with an error instead of waiting.
+                // _inFlight enforces the limit. The client's limit is set higher, because it fails instead of blocking.
                 QueueBufferingMaxMessages = 2 * MaxInFlightRecords,
                 QueueBufferingMaxKbytes = 1 << 20,
                 DeliveryReportFields = "value",
@@ -146,8 +146,8 @@ internal sealed class LoadProducer : IDisposable
         }
     }
 
-    // On the client's one thread for acknowledgements. Leaving comes last: it tells the sender that the rest is
-    // written.
+    // Runs on the client's single delivery report thread. _inFlight.Leave() must come last, because it signals to the
+    // sender that the other fields are up to date.
     private void OnDeliveryReport(DeliveryReport<byte[]?, Outgoing> report)
     {
         if (report.Error.IsError)

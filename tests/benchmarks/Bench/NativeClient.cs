@@ -3,14 +3,14 @@ using Confluent.Kafka;
 
 namespace Milena.Bench;
 
-/// <summary>Sees to it that the client measures with the librdkafka of its own package.</summary>
+/// <summary>Ensures that Confluent.Kafka loads the librdkafka from its NuGet package.</summary>
 internal static class NativeClient
 {
     private static int _isLoaded;
 
-    // The package's first choice of native build wants a libsasl2 that not every distribution has. Left to itself the
-    // loader then takes a librdkafka of the system's before the package's second build, and that may be years older:
-    // the numbers would be that one's.
+    // The package's preferred native build needs a libsasl2 that some distributions lack. By default the loader then
+    // prefers the system's librdkafka to the package's fallback build. The system's version may be years older, which
+    // would distort the results.
     public static void Load()
     {
         if (Interlocked.Exchange(ref _isLoaded, 1) == 1)
@@ -23,9 +23,9 @@ internal static class NativeClient
             && Directory.Exists(native)
             && !NativeLibrary.TryLoad(Path.Combine(native, "librdkafka.so"), out _))
         {
-            var second = Path.Combine(native, "centos8-librdkafka.so");
+            var fallbackPath = Path.Combine(native, "centos8-librdkafka.so");
             NativeLibrary.SetDllImportResolver(
-                typeof(Library).Assembly, (name, _, _) => name == "librdkafka" ? NativeLibrary.Load(second) : 0);
+                typeof(Library).Assembly, (name, _, _) => name == "librdkafka" ? NativeLibrary.Load(fallbackPath) : 0);
         }
     }
 }

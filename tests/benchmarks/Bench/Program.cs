@@ -37,7 +37,7 @@ try
         : LoadBrokerAsync(options, stop.Token));
     return 0;
 
-    // Topics and nodes are taken away on the way out.
+    // Cancel instead of exiting, so that the benchmark can delete its topics and stop its nodes.
     void StopOrderly(PosixSignalContext signal)
     {
         signal.Cancel = true;

@@ -3,8 +3,8 @@ using Milena.Client;
 namespace Milena.Bench;
 
 /// <summary>
-/// Has the members of a share group read and accept a whole topic together. They are Milena.Client's: Confluent.Kafka
-/// has no share consumer.
+/// Measures how fast a share group reads and accepts a whole topic. Uses Milena.Client, because Confluent.Kafka has no
+/// share consumer.
 /// </summary>
 internal sealed class SharedReading(BenchOptions options, Workload workload, string topic)
 {
@@ -25,11 +25,12 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
 
         var (records, elapsed) = await WithGroupAsync(
             client, topic, members => ReadAsync(members, written, TimeSpan.MaxValue, stop), stop);
-        return new RunResult("share", workload, null, records, elapsed, null, null);
+        return new RunResult("share", workload, Rate: null, records, elapsed, Latency: null, SendLag: null);
     }
 
     /// <summary>
-    /// Waits until all members have partitions, lets them be used, and takes the group away whatever happens.
+    /// Creates a share group, runs <paramref name="use"/> once all members have partitions, and always deletes the
+    /// group.
     /// </summary>
     private async Task<T> WithGroupAsync<T>(
         MilenaClient client,
@@ -86,8 +87,8 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
         IReadOnlyList<ShareConsumer<byte[], byte[]>> members, long written, TimeSpan limit, CancellationToken stop)
     {
         long records = 0;
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        over.CancelAfter(options.Timeout);
+        using var stopReading = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        stopReading.CancelAfter(options.Timeout);
         var start = Clock.GetTimestamp();
         await Task.WhenAll(members.Select(member => Task.Run(() => ReadAsync(member), stop)));
         var elapsed = Clock.GetElapsedTime(start);
@@ -106,11 +107,11 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
             {
                 while (true)
                 {
-                    var batch = await member.NextBatchAsync(over.Token);
-                    over.CancelAfter(options.Timeout);
+                    var batch = await member.NextBatchAsync(stopReading.Token);
+                    stopReading.CancelAfter(options.Timeout);
                     if (Interlocked.Add(ref records, batch.Count) >= written || Clock.GetElapsedTime(start) >= limit)
                     {
-                        await over.CancelAsync();
+                        await stopReading.CancelAsync();
                     }
                 }
             }

@@ -70,13 +70,13 @@ internal sealed class Suite(BenchOptions options, Broker broker, Action<RunResul
             using var reader = new TopicReader(options, workload, topic);
             reader.ReadAll(options.WarmUp, stop);
             var (records, elapsed) = reader.ReadAll(TimeSpan.MaxValue, stop);
-            // Without acknowledgements nobody promised that all were there; a retry may have written a record twice.
+            // With acks=0, records may be missing. Extra records are allowed, because a retry may write duplicates.
             if (records < written && options.Acks != Acks.None)
             {
                 throw new BenchException(
                     $"Of {written} acknowledged records only {records} could be read.", BenchException.Failed);
             }
-            report(new RunResult("consume", workload, null, records, elapsed, null, null));
+            report(new RunResult("consume", workload, Rate: null, records, elapsed, Latency: null, SendLag: null));
             return Task.CompletedTask;
         });
 

@@ -7,7 +7,7 @@ namespace Milena.Benchmarks;
 
 /// <summary>
 /// Plans for 100,000 partitions with three replicas each, in topics of 100 on <see cref="Brokers"/> brokers of three
-/// racks. One operation is one plan: a broker came, one is to be emptied, or there is nothing to do.
+/// racks. One operation computes one plan: after a broker joins, to drain a broker, or for a balanced cluster.
 /// </summary>
 [MemoryDiagnoser]
 public class BalancePlanBenchmarks
@@ -57,7 +57,7 @@ public class BalancePlanBenchmarks
 
     private PartitionRecord Partition(Guid topic, int index, int number)
     {
-        // Neighbours are on different racks.
+        // Brokers with consecutive ids are on different racks.
         List<int> replicas = [number % Brokers, (number + 1) % Brokers, (number + 2) % Brokers];
         return new PartitionRecord
         {

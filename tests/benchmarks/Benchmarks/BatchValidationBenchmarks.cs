@@ -4,9 +4,9 @@ using Milena.Model;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// What a produced batch costs before it is appended: header, CRC, unpacking, one walk over the records. One operation
-/// is one batch; MB/s counts its bytes before compression, so that codecs compare. Small records show the cost of a
-/// record, large ones that of a byte.
+/// Measures the validation of a produced batch: header, CRC, decompression and one pass over the records. One operation
+/// is one batch. MB/s counts uncompressed bytes, so that codecs are comparable. Small records show the per-record cost,
+/// and large records the per-byte cost.
 /// </summary>
 [MemoryDiagnoser]
 public class BatchValidationBenchmarks

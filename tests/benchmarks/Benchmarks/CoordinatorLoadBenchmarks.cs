@@ -9,9 +9,9 @@ using Milena.Storage;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// What a coordinator does before it responds, when it takes a partition of the offsets topic over: it reads the whole
-/// log. The log is that of a day in which <see cref="Members"/> members each committed every 5 s, compacted as in a
-/// running node.
+/// Measures the log replay that a coordinator must finish when it takes over a partition of the offsets topic. The log
+/// holds one day of commits, one every 5 s from each of <see cref="Members"/> members, and is compacted as in a running
+/// node.
 /// </summary>
 [MemoryDiagnoser]
 public class CoordinatorLoadBenchmarks : IDiskErrorSink

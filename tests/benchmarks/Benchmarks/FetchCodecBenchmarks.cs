@@ -4,9 +4,9 @@ using Milena.Protocol;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Fetch in the newest version, of <see cref="Partitions"/> partitions of one topic. One operation is one message. A
-/// broker reads requests and writes responses, in which the records are a stretch of a file that is only pointed at; a
-/// client does the two others, with records at hand.
+/// Encodes and decodes the latest Fetch version for <see cref="Partitions"/> partitions of one topic. One operation is
+/// one message. A broker reads requests and writes responses, whose records only reference a file region. A client
+/// writes requests and reads responses, whose records are in memory.
 /// </summary>
 [MemoryDiagnoser]
 public class FetchCodecBenchmarks
@@ -69,7 +69,7 @@ public class FetchCodecBenchmarks
         return new FetchResponse { Responses = [new() { TopicId = SampleTopic.Id, Partitions = [.. read] }] };
     }
 
-    /// <summary>Records that nobody reads while the message is written.</summary>
+    /// <summary>A stub for a file region. Encoding a message must not read it.</summary>
     private sealed class FileStretch : IRecordsSource
     {
         public int Length => RecordsBytes;

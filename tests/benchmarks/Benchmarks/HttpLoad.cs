@@ -7,8 +7,8 @@ using System.Text;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Keeps one request open on each connection. One thread visits them in turn, so a request costs it little but two
-/// system calls.
+/// Keeps one request in flight on each connection. One thread serves the connections round-robin, so a request costs
+/// little more than two system calls.
 /// </summary>
 internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) : IDisposable
 {
@@ -69,14 +69,15 @@ internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) 
 
     private static bool IsWhole(ReadOnlySpan<byte> response)
     {
-        var body = response.IndexOf("\r\n\r\n"u8) + 4;
+        var bodyStart = response.IndexOf("\r\n\r\n"u8) + 4;
         var header = response.IndexOf("Content-Length: "u8);
-        if (body < 4 || header < 0)
+        if (bodyStart < 4 || header < 0)
         {
+            // Without a Content-Length, the response is complete after the last chunk of the chunked encoding.
             return response.EndsWith("\r\n0\r\n\r\n"u8);
         }
 
         var digits = response[(header + "Content-Length: ".Length)..];
-        return response.Length - body == int.Parse(digits[..digits.IndexOf((byte)'\r')], CultureInfo.InvariantCulture);
+        return response.Length - bodyStart == int.Parse(digits[..digits.IndexOf((byte)'\r')], CultureInfo.InvariantCulture);
     }
 }

@@ -28,18 +28,19 @@ internal static class HttpServices
     private const int Turns = 7;
 
     /// <param name="arguments">
-    /// Seconds for each row, after as many to warm up; connections; a part of the names of the wanted rows.
+    /// In order: the seconds to measure each row (the warm-up is equally long), the number of connections, and a
+    /// substring that selects rows by name.
     /// </param>
     public static async Task RunAsync(string[] arguments)
     {
         var time = TimeSpan.FromSeconds(
             double.Parse(arguments.ElementAtOrDefault(0) ?? "4", CultureInfo.InvariantCulture));
         var connections = int.Parse(arguments.ElementAtOrDefault(1) ?? "32", CultureInfo.InvariantCulture);
-        var nothing = FreePorts.One();
+        var emptyEndpointPort = FreePorts.One();
         var registry = FreePorts.One();
         var proxy = FreePorts.One();
         using var empty = new RunningProgram(
-            new ProcessStartInfo("dotnet", [typeof(HttpServices).Assembly.Location, EmptyEndpoint, $"{nothing}"])
+            new ProcessStartInfo("dotnet", [typeof(HttpServices).Assembly.Location, EmptyEndpoint, $"{emptyEndpointPort}"])
             {
                 // As in a node. Spinning threads would count as the endpoint's CPU time, and take a core from the load.
                 Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0", ["DOTNET_TieredPGO"] = "1" },
@@ -71,9 +72,9 @@ internal static class HttpServices
         ];
         using var first = new HttpLoad(registry, connections: 1, () => Registration(0));
         first.Run(TimeSpan.Zero);
-        var baseline = new Row("empty endpoint", nothing, RepeatRequest("/"));
+        var baseline = new Row("empty endpoint", emptyEndpointPort, RepeatRequest("/"));
         List<Row> rows = [baseline, .. all.Where(row => row.Name.Contains(arguments.ElementAtOrDefault(2) ?? ""))];
-        // All rows warm up the node's web server, and only one that of the empty endpoint.
+        // The empty endpoint needs an extra warm-up: only one row exercises it, while all others exercise the node.
         baseline.Measure(empty.Id, connections, time);
         for (var turn = 0; turn < 2 * Turns; turn++)
         {

@@ -6,8 +6,8 @@ using Milena.Support;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Measures paced producers on a node with a heap of 512 MiB: idle, beside each heavy load of the services, and beside
-/// all.
+/// Measures the latency of fixed-rate producers on a node with a 512 MiB heap: while the node is idle, under each heavy
+/// service load, and under all loads together.
 /// </summary>
 internal static class Isolation
 {
@@ -42,9 +42,9 @@ internal static class Isolation
             .Append((Name: "all", Loads: loads.All))
             .Where(phase => options.GetValueOrDefault("--only")?.Split(',').Contains(phase.Name) ?? true).ToList();
         var length = TimeSpan.FromSeconds(seconds / (phases.Count + 2));
-        await using var usual = new PacedProducer(node.Address, new ProducerOptions());
-        await using var eager = new PacedProducer(node.Address, new ProducerOptions { Linger = TimeSpan.Zero });
-        Task<double[]> MeasureAsync() => Task.WhenAll(usual.MeasureP99Async(length), eager.MeasureP99Async(length));
+        await using var defaultProducer = new PacedProducer(node.Address, new ProducerOptions());
+        await using var noLingerProducer = new PacedProducer(node.Address, new ProducerOptions { Linger = TimeSpan.Zero });
+        Task<double[]> MeasureAsync() => Task.WhenAll(defaultProducer.MeasureP99Async(length), noLingerProducer.MeasureP99Async(length));
 
         // Warm up.
         await MeasureAsync();

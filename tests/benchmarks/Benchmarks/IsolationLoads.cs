@@ -23,7 +23,7 @@ internal sealed class IsolationLoads(
     private const int Rows = 200_000;
     private const int Partitions = 4;
 
-    /// <summary>Without a pause, a refused client would itself take a core of the machine.</summary>
+    /// <summary>Without a backoff, a client that retries rejected statements would occupy a whole core.</summary>
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(200);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-isolation-").FullName;

@@ -8,8 +8,8 @@ using Npgsql;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// The same table read by a plain SELECT, and by the connector as its worker calls it. One operation is one row.
-/// <c>connect-jdbc.sh</c> brings the database.
+/// Compares a plain SELECT with the JDBC source connector on the same table. One operation is one row.
+/// <c>connect-jdbc.sh</c> starts the database.
 /// </summary>
 public class JdbcSourceBenchmarks
 {

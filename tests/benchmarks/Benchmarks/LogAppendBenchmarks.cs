@@ -5,9 +5,8 @@ using Milena.Storage;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Appending one validated batch of about <see cref="Bytes"/> bytes as the leader, without fsync: the system call, the
-/// indexes, the offsets. One operation is one batch, into the page cache; what the disk does with it later is not in
-/// the number.
+/// Measures a leader's append of one validated batch of about <see cref="Bytes"/> bytes: the write call, index updates
+/// and offset assignment. One operation is one batch. There is no fsync, so only the write to the page cache counts.
 /// </summary>
 [MemoryDiagnoser]
 [InvocationCount(AppendsPerIteration)]

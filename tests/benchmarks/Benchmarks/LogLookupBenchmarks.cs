@@ -5,9 +5,9 @@ namespace Milena.Benchmarks;
 
 /// <summary>
 /// Looking up a random offset or timestamp among a million records of 100 bytes, through the sparse indexes and the
-/// batch headers behind them; no record bytes are copied for an offset, one batch is for a timestamp. One operation is
-/// one lookup. One segment is the active one, whose newest index entries are in memory; of sixteen, fifteen are sealed.
-/// All other entries are read from the indexes' files.
+/// batch headers. One operation is one lookup. An offset lookup copies no record bytes; a timestamp lookup copies one
+/// batch. Only the active segment's newest index entries are in memory. All other entries, including those of sealed
+/// segments, are read from the index files.
 /// </summary>
 [MemoryDiagnoser]
 public class LogLookupBenchmarks

@@ -5,7 +5,7 @@ namespace Milena.Benchmarks;
 
 /// <summary>
 /// Finding a random offset in a segment of 128 MB and copying <see cref="Bytes"/> bytes from there, out of the page
-/// cache. One operation is one read, as one partition of a fetch: read MB/s, and for the smallest size the time.
+/// cache. One operation is one read, like one partition of a fetch. Compare MB/s or, for the smallest size, the time.
 /// </summary>
 [MemoryDiagnoser]
 public class LogReadBenchmarks

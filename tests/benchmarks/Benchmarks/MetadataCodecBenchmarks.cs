@@ -5,7 +5,7 @@ namespace Milena.Benchmarks;
 
 /// <summary>
 /// Metadata in the newest version: three brokers and a topic of <see cref="Partitions"/> partitions with three replicas
-/// each. One operation is one message. A broker reads requests and writes responses; a client does the two others.
+/// each. One operation is one message. A broker reads requests and writes responses; a client does the reverse.
 /// </summary>
 [MemoryDiagnoser]
 public class MetadataCodecBenchmarks

@@ -4,8 +4,8 @@ using Milena.Client;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Sends a record every 2 ms on its own connection. It waits for no response, so a broker's pause counts for each
-/// record in it.
+/// Sends a record every 2 ms on its own connection. It does not wait for responses, so a broker pause shows in the
+/// latency of every record sent during the pause.
 /// </summary>
 internal sealed class PacedProducer(string address, ProducerOptions options) : IAsyncDisposable
 {

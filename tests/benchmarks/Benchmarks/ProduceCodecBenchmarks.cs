@@ -5,8 +5,8 @@ namespace Milena.Benchmarks;
 
 /// <summary>
 /// Produce in the newest version, with a batch of 1 KiB for each of <see cref="Partitions"/> partitions of one topic.
-/// One operation is one message. A broker reads requests, whose batches stay where they are, and writes responses; a
-/// client does the two others.
+/// One operation is one message. A broker reads requests, without copying their batches, and writes responses; a client
+/// does the reverse.
 /// </summary>
 [MemoryDiagnoser]
 public class ProduceCodecBenchmarks

@@ -12,11 +12,11 @@ using Milena.Testing;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// What consumers ask a schema registry for, beside an endpoint of the same web server that does nothing.
+/// Compares a schema lookup by id with an empty endpoint on the same kind of web server.
 /// </summary>
 public class RegistryBenchmarks
 {
-    /// <summary>Requests that are sent at once, so that the client costs little of the time.</summary>
+    /// <summary>The number of pipelined requests. Pipelining keeps the client's share of the time small.</summary>
     private const int Requests = 64;
 
     private WebApplication? _nothing;

@@ -104,7 +104,7 @@ public class RestProduceBenchmarks
         await _broker.DisposeAsync();
     }
 
-    /// <summary>The records have none.</summary>
+    /// <summary>An empty registry, because the benchmark's records use no schemas.</summary>
     private sealed class NoSchemas : ISchemaRegistry
     {
         public ValueTask<RegisteredSchema> GetAsync(

@@ -1,6 +1,6 @@
 namespace Milena.Benchmarks;
 
-/// <summary>The topic that sample messages speak of.</summary>
+/// <summary>The topic used in the sample protocol messages.</summary>
 internal static class SampleTopic
 {
     public const string Name = "orders.created";

@@ -8,8 +8,8 @@ using Milena.Support;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Measures a node's memory while schedules pile up, and then how late further ones reach a consumer of committed
-/// records.
+/// Measures a node's memory as pending scheduled records accumulate. Then measures how long after their due time new
+/// scheduled records reach a read-committed consumer.
 /// </summary>
 internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, string> consumer, int partitions)
 {
@@ -75,10 +75,10 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
                 $"{done * step,10} {node.MemoryBytes >> 20,8} {step / Stopwatch.GetElapsedTime(began).TotalSeconds,8:F0}");
         }
 
-        var late = await run.MeasureAsync(options["--rate"], options["--seconds"]);
+        var latenessMs = await run.MeasureAsync(options["--rate"], options["--seconds"]);
         Console.WriteLine(
-            $"Lateness of {late.Length} records in ms: least {late[0]:F1}, p50 {late[late.Length / 2]:F1}, "
-                + $"p99 {late[(int)(late.Length * 0.99)]:F1} (target: under 100), most {late[^1]:F1}");
+            $"Lateness of {latenessMs.Length} records in ms: least {latenessMs[0]:F1}, p50 {latenessMs[latenessMs.Length / 2]:F1}, "
+                + $"p99 {latenessMs[(int)(latenessMs.Length * 0.99)]:F1} (target: under 100), most {latenessMs[^1]:F1}");
 
         node.Stop();
         node.Start([.. NodeProcess.SmallCoordinators]);
@@ -90,7 +90,7 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
         process.Refresh();
         Console.WriteLine($"After a restart, deliveries resume in {resumed.TotalSeconds:F1} s, "
             + $"with {(process.TotalProcessorTime - cpuAtStart).TotalSeconds:F1} s of CPU time; RSS {node.MemoryBytes >> 20} MiB.");
-        return late[0] >= 0 ? 0 : 1;
+        return latenessMs[0] >= 0 ? 0 : 1;
     }
 
     /// <summary>
@@ -103,6 +103,7 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
             await PostAsync(NewKey(), (long)NowMs + _random.NextInt64(86_400_000, 30 * 86_400_000L));
         }
 
+        // Append an immediately due record to each partition. Its delivery shows that the scheduler has caught up.
         for (var partition = 0; partition < partitions; partition++)
         {
             var key = Enumerable.Range(0, int.MaxValue).Select(_ => NewKey())
@@ -133,21 +134,21 @@ internal sealed class ScheduleLateness(MilenaClient client, Consumer<string, str
 
     private async Task<double[]> ReceiveAsync(int count)
     {
-        var late = new double[count];
+        var latenessMs = new double[count];
         using var timeout = new CancellationTokenSource();
         for (var index = 0; index < count; index++)
         {
             timeout.CancelAfter(Wait.Timeout);
             var record = await consumer.NextAsync(timeout.Token);
-            late[index] = NowMs - long.Parse(record.Value!, CultureInfo.InvariantCulture);
+            latenessMs[index] = NowMs - long.Parse(record.Value!, CultureInfo.InvariantCulture);
         }
 
-        return late;
+        return latenessMs;
     }
 
     private string NewKey() => _random.GetHexString(32);
 
-    /// <summary>The value is the due time too.</summary>
+    /// <summary>Schedules a record. Its value repeats the due time, so the consumer can compute the lateness.</summary>
     private ValueTask PostAsync(string key, long dueMs)
     {
         var due = dueMs.ToString(CultureInfo.InvariantCulture);

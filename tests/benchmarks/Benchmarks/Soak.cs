@@ -16,7 +16,7 @@ internal sealed class Soak(NodeProcess node, SoakProducers producers, SoakConsum
     public const int Partitions = 8;
 
     /// <summary>
-    /// Of each partition. A burst fits into it, so retention cannot overtake the consumers that keep up.
+    /// The retention size per partition. A whole burst fits, so retention cannot overtake the consumers that keep up.
     /// </summary>
     private const int RetentionBytes = 64 << 20;
     private const int BurstRecords = 200_000;
@@ -39,7 +39,7 @@ internal sealed class Soak(NodeProcess node, SoakProducers producers, SoakConsum
     private sealed record Column(string Title, Func<Line, double> Of);
 
     /// <param name="Cores">
-    /// What the node and the clients use together. The other resources are the node's alone.
+    /// The cores used by the node and the clients together. The other resource figures cover only the node.
     /// </param>
     private sealed record Line(
         double RecordsPerSecond,

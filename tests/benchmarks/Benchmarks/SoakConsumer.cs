@@ -41,8 +41,8 @@ internal sealed class SoakConsumer : IAsyncDisposable
     private bool IsLagging => _maxRate is not null && !_isFinishing;
 
     /// <summary>
-    /// Throws what the consumer has found. Unless it lags on purpose, waits until it has passed all records that were
-    /// sent.
+    /// Rethrows any failure of the read loop. Unless the consumer lags on purpose, first waits until it has read or
+    /// skipped all sent records.
     /// </summary>
     public async Task CheckAsync(long sent)
     {

@@ -17,7 +17,7 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
     private const int KeysPerProducer = 64;
     private const int ValueBytes = 1000;
 
-    /// <summary>How many records a producer sends at a time.</summary>
+    /// <summary>The size of a round: the records that one producer sends and flushes together.</summary>
     private const int SteadyRound = 20, UnthrottledRound = 250;
 
     private readonly MilenaClient[] _clients =
@@ -29,7 +29,8 @@ internal sealed class SoakProducers(string address) : IAsyncDisposable
     public long Sent => _sent.Sum();
 
     /// <summary>
-    /// The producers take turns. None waits for a response, so a broker's pause counts for each round in it.
+    /// The producers take turns without waiting for responses, so a broker pause shows in the latency of every round
+    /// sent during the pause.
     /// </summary>
     /// <returns>For each round, the milliseconds until its last acknowledgement.</returns>
     public async Task<double[]> SendSteadilyAsync(int rate, TimeSpan length)

@@ -5,7 +5,7 @@ using Milena.Client.Sql;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Asks a server of SQL for one key of a table, a thousand times a second, and tells how long the responses take.
+/// Sends a SQL server 1,000 single-key table lookups per second, and reports their latency.
 /// </summary>
 internal static class SqlQueries
 {
@@ -57,12 +57,12 @@ internal static class SqlQueries
 
     private static async Task<double> QueryAsync(SqlClient client)
     {
-        var asked = Stopwatch.GetTimestamp();
+        var sentAt = Stopwatch.GetTimestamp();
         await foreach (var _ in client.QueryAsync(
             $"SELECT * FROM questions_counted WHERE id = {$"k{Random.Shared.Next(Keys)}"};"))
         {
         }
 
-        return Stopwatch.GetElapsedTime(asked).TotalMilliseconds;
+        return Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds;
     }
 }

@@ -75,7 +75,7 @@ internal static class SqlScans
     ];
 
     /// <param name="arguments">
-    /// The number of items, ten million without it; then parts of the names of queries, to run only these.
+    /// The number of items (default: ten million), followed by optional substrings that select queries by name.
     /// </param>
     /// <returns>Whether all responses are equal.</returns>
     public static async Task<bool> RunAsync(string[] arguments)
@@ -85,10 +85,10 @@ internal static class SqlScans
         using var server = new PostgreSqlServer();
         using var node = new NodeProcess();
         node.Start("--sql-listen", $"127.0.0.1:{FreePorts.One()}", "--postgres-listen", $"127.0.0.1:{port}");
-        await using var ours = await ConnectAsync(port);
-        await using var theirs = await ConnectAsync(server.Port);
-        await FillAsync(count, node.Address, ours, theirs);
-        await ExecuteAsync(theirs, "CREATE SCHEMA topics; CREATE VIEW topics.items AS SELECT * FROM public.items");
+        await using var milena = await ConnectAsync(port);
+        await using var postgres = await ConnectAsync(server.Port);
+        await FillAsync(count, node.Address, milena, postgres);
+        await ExecuteAsync(postgres, "CREATE SCHEMA topics; CREATE VIEW topics.items AS SELECT * FROM public.items");
 
         Console.WriteLine(
             $"{count} items, {count / ItemsPerOrder} orders. Seconds, and their ratio to the fastest of PostgreSQL's {Runs} runs.");
@@ -101,23 +101,23 @@ internal static class SqlScans
         {
             foreach (var stream in Columns.Keys)
             {
-                await ExecuteAsync(ours, $"DROP STREAM {stream}");
-                await DeclareAsync(ours, stream);
+                await ExecuteAsync(milena, $"DROP STREAM {stream}");
+                await DeclareAsync(milena, stream);
             }
 
-            var own = await MeasureAsync(ours, sql, process);
-            var other = await MeasureAsync(theirs, sql, process);
-            var first = own[0];
-            var repeated = own.Skip(1).MinBy(run => run.Seconds)!;
-            var best = other.Min(run => run.Seconds);
-            var wrong = own.Select(run => run.Response).FirstOrDefault(response => response != other[0].Response);
-            areEqual &= wrong is null;
+            var milenaRuns = await MeasureAsync(milena, sql, process);
+            var postgresRuns = await MeasureAsync(postgres, sql, process);
+            var first = milenaRuns[0];
+            var repeated = milenaRuns.Skip(1).MinBy(run => run.Seconds)!;
+            var best = postgresRuns.Min(run => run.Seconds);
+            var mismatch = milenaRuns.Select(run => run.Response).FirstOrDefault(response => response != postgresRuns[0].Response);
+            areEqual &= mismatch is null;
             Console.WriteLine(
                 FormattableString.Invariant(
                     $"{name,-32}{best,10:F2}{first.Seconds,9:F2}{first.Seconds / best,7:F2}{first.NodeCpuSeconds,7:F2}")
                 + FormattableString.Invariant(
                     $"{repeated.Seconds,10:F3}{repeated.Seconds / best,7:F2}{repeated.NodeCpuSeconds,7:F2}  ")
-                + (wrong is null ? "equal" : $"DIFFER\nMilena:\n{wrong}PostgreSQL:\n{other[0].Response}"));
+                + (mismatch is null ? "equal" : $"DIFFER\nMilena:\n{mismatch}PostgreSQL:\n{postgresRuns[0].Response}"));
         }
 
         Console.WriteLine($"The node takes {node.MemoryBytes >> 20} MiB.");
@@ -169,7 +169,7 @@ internal static class SqlScans
         ExecuteAsync(
             connection, $"CREATE STREAM {name} ({Columns[name]}) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON')");
 
-    private static async Task FillAsync(int count, string broker, NpgsqlConnection ours, NpgsqlConnection theirs)
+    private static async Task FillAsync(int count, string broker, NpgsqlConnection milena, NpgsqlConnection postgres)
     {
         var random = new Random(1);
         await using var client = MilenaClient.Connect(broker);
@@ -200,10 +200,10 @@ internal static class SqlScans
             var columns = Columns[name];
             await client.Admin.CreateTopicAsync(
                 name, Partitions, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
-            await DeclareAsync(ours, name);
-            await ExecuteAsync(theirs, $"CREATE UNLOGGED TABLE {name} ({columns}, rowtime timestamptz)");
+            await DeclareAsync(milena, name);
+            await ExecuteAsync(postgres, $"CREATE UNLOGGED TABLE {name} ({columns}, rowtime timestamptz)");
             var fields = columns.Split(", ").Select(column => column.Split(' ')[0]).ToArray();
-            await using (var copy = await theirs.BeginTextImportAsync($"COPY {name} FROM STDIN"))
+            await using (var copy = await postgres.BeginTextImportAsync($"COPY {name} FROM STDIN"))
             {
                 for (var number = 0; number < rows; number++)
                 {
@@ -218,7 +218,7 @@ internal static class SqlScans
             }
 
             await producer.FlushAsync();
-            await ExecuteAsync(theirs, $"VACUUM ANALYZE {name}");
+            await ExecuteAsync(postgres, $"VACUUM ANALYZE {name}");
         }
     }
 

@@ -3,7 +3,7 @@ using Milena.Testing;
 
 namespace Milena.Benchmarks;
 
-/// <summary>How long a unit test waits for its broker, after the first one of the process.</summary>
+/// <summary>Measures the start time of a test broker, excluding the first start in the process.</summary>
 [InvocationCount(1)]
 public class TestBrokerBenchmarks
 {

@@ -6,8 +6,8 @@ using BenchmarkDotNet.Running;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Bytes that one operation handles, which a class says in its parameter <c>Bytes</c>, over the mean: in MB (10^6) a
-/// second.
+/// A report column with the throughput in MB/s (10^6 bytes): the benchmark's <c>Bytes</c> parameter divided by the mean
+/// time per operation.
 /// </summary>
 internal sealed class ThroughputColumn : IColumn
 {

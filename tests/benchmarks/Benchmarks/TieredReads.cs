@@ -10,8 +10,8 @@ using Milena.Tier;
 namespace Milena.Benchmarks;
 
 /// <summary>
-/// Fetches records that are only in the tiered storage, and reads the same objects from the store alone, each by one
-/// request.
+/// Compares fetching records that exist only in tiered storage with reading the same objects directly from the store,
+/// with one request per object.
 /// </summary>
 internal static class TieredReads
 {
@@ -21,7 +21,7 @@ internal static class TieredReads
     private const int SegmentBytes = 32 << 20;
     private const int RecordBytes = 10 << 10;
 
-    /// <summary>Four times the node's cache, so that no turn finds what the turn before has read.</summary>
+    /// <summary>The records total four times the node's cache, so a repetition gets no hits from the last.</summary>
     private const int Records = (256 << 20) / RecordBytes;
 
     /// <param name="arguments">
@@ -92,16 +92,16 @@ internal static class TieredReads
                     storedObject.Name, 0, buffer.AsMemory(0, (int)storedObject.Size), CancellationToken.None);
             }
 
-            var bare = megabytes / watch.Elapsed.TotalSeconds;
+            var storeThroughput = megabytes / watch.Elapsed.TotalSeconds;
             watch.Restart();
             for (long offset = 0; offset < Records;)
             {
                 offset = Fetch(client, offset);
             }
 
-            var fetched = megabytes / watch.Elapsed.TotalSeconds;
+            var fetchThroughput = megabytes / watch.Elapsed.TotalSeconds;
             Console.WriteLine(
-                string.Create(CultureInfo.InvariantCulture, $"{bare,12:N0}{fetched,12:N0}{fetched / bare,8:F2}"));
+                string.Create(CultureInfo.InvariantCulture, $"{storeThroughput,12:N0}{fetchThroughput,12:N0}{fetchThroughput / storeThroughput,8:F2}"));
         }
     }
 

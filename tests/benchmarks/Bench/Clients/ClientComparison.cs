@@ -8,13 +8,13 @@ using Milena.Testing;
 namespace Milena.Bench;
 
 /// <summary>
-/// The same records through Confluent.Kafka and through Milena.Client in each of its ways, in turns, and the medians of
-/// all turns.
+/// Sends the same records through Confluent.Kafka and through each transport of Milena.Client. Repeats this several
+/// times and reports the medians.
 /// </summary>
 internal sealed class ClientComparison(
     BenchOptions options,
     Broker broker,
-    IReadOnlyList<(string Name, Func<ClientOptions, MilenaClient> Connect)> ways,
+    IReadOnlyList<(string Name, Func<ClientOptions, MilenaClient> Connect)> transports,
     CancellationToken stop)
 {
     private const int Turns = 5;
@@ -26,28 +26,28 @@ internal sealed class ClientComparison(
         await using var local = options.Bootstrap.Length == 0 ? await MilenaTestBroker.StartAsync() : null;
         options = options with { Bootstrap = local?.BootstrapServers ?? options.Bootstrap };
         using var broker = await Broker.ConnectAsync(options);
-        var ways = new List<(string, Func<ClientOptions, MilenaClient>)>
+        var transports = new List<(string, Func<ClientOptions, MilenaClient>)>
         {
             ("Milena, TCP", client => MilenaClient.Connect(options.Bootstrap, client))
         };
         if (options.Akka.Length > 0)
         {
-            ways.Add(("Milena, Akka", client => MilenaClient.Connect(options.Akka, client)));
+            transports.Add(("Milena, Akka", client => MilenaClient.Connect(options.Akka, client)));
         }
 
         if (local is not null)
         {
-            ways.Add(("Milena, in process", client => local.CreateClient(client)));
+            transports.Add(("Milena, in process", client => local.CreateClient(client)));
         }
 
         await using var heartbeats = options.Akka.Length > 0 ? new Heartbeats(options.Akka) : null;
-        await new ClientComparison(options, broker, ways, stop).RunAsync(output);
-        if (heartbeats is not null && await heartbeats.EndAsync() is { } waited && !options.Json)
+        await new ClientComparison(options, broker, transports, stop).RunAsync(output);
+        if (heartbeats is not null && await heartbeats.EndAsync() is { } latency && !options.Json)
         {
             output.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"A small message to the node's actor system and back took {waited.P50:0.0} ms, and {waited.P99:0.0} ms at p99."));
+                    $"A small message to the node's actor system and back took {latency.P50:0.0} ms, and {latency.P99:0.0} ms at p99."));
         }
     }
 
@@ -63,22 +63,21 @@ internal sealed class ClientComparison(
 
         foreach (var workload in from codec in options.Codecs
                                  from partitions in options.Partitions
-                                 from size
-            in options.Sizes
+                                 from size in options.Sizes
                                  select new Workload(size, partitions, codec))
         {
             var runs = new List<ClientRun>();
-            // The first turn compiles the clients and does not count.
+            // The first turn warms up the JIT compiler, so its results are discarded.
             for (var turn = 0; turn <= Turns; turn++)
             {
                 var inTurn = new List<ClientRun>();
                 await broker.WithTopicAsync(
                     workload.Partitions, async topic => inTurn.AddRange(await RunConfluentAsync(workload, topic)));
-                foreach (var way in ways)
+                foreach (var transport in transports)
                 {
                     await broker.WithTopicAsync(
                         workload.Partitions,
-                        async topic => inTurn.AddRange(await RunMilenaAsync(way.Name, way.Connect, workload, topic)));
+                        async topic => inTurn.AddRange(await RunMilenaAsync(transport.Name, transport.Connect, workload, topic)));
                 }
 
                 runs.AddRange(turn > 0 ? inTurn : []);

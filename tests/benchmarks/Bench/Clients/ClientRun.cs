@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Milena.Bench;
 
-/// <summary>What a client needed for one way through a topic.</summary>
+/// <summary>The time and memory that a client used to produce or consume a whole topic once.</summary>
 /// <param name="Cpu">Processor time of this process, on all threads.</param>
 /// <param name="Allocated">Bytes on the managed heap; librdkafka's own memory does not count.</param>
 internal sealed record ClientRun(

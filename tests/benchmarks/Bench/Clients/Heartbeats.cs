@@ -56,9 +56,9 @@ internal sealed class Heartbeats : IAsyncDisposable
         while (!_ending.IsCancellationRequested)
         {
             await timer.WaitForNextTickAsync();
-            var asked = Clock.GetTimestamp();
+            var sentAt = Clock.GetTimestamp();
             await target.Ask<ActorIdentity>(new Identify(0), Timeout);
-            _latency.Record(asked, Clock.GetTimestamp());
+            _latency.Record(sentAt, Clock.GetTimestamp());
         }
     }
 }

@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Milena.Bench;
 
-/// <summary>How far a broker has compacted a partition, as its files say; Kafka and Milena name them alike.</summary>
+/// <summary>Reads a partition's compaction progress from its files, which Kafka and Milena name identically.</summary>
 internal sealed class CompactedFiles(string directory, string topic)
 {
     private const string LogSuffix = ".log";
     private readonly DirectoryInfo _partition = new(Path.Combine(directory, $"{topic}-0"));
 
-    /// <summary>Bytes of the segments that can be compacted, which are all but the one that is written to.</summary>
+    /// <summary>The total size of the compactable segments: all except the active segment.</summary>
     public long SealedBytes => Segments().SkipLast(1).Sum(segment => segment.Length);
 
     public bool IsDone
@@ -21,10 +21,10 @@ internal sealed class CompactedFiles(string directory, string topic)
                 return false;
             }
 
-            var active = long.Parse(
+            var activeBaseOffset = long.Parse(
                 Path.GetFileNameWithoutExtension(Segments()[^1].Name), CultureInfo.InvariantCulture);
             return File.ReadLines(checkpoint)
-                .Contains(string.Create(CultureInfo.InvariantCulture, $"{topic} 0 {active}"));
+                .Contains(string.Create(CultureInfo.InvariantCulture, $"{topic} 0 {activeBaseOffset}"));
         }
     }
 

@@ -8,8 +8,8 @@ namespace Milena.Bench;
 /// Writes a topic full of outdated records, then has the broker compact it while a client writes to another topic.
 /// </summary>
 /// <remarks>
-/// The time counts from the moment in which the topic becomes a compacted one: a broker that looks for work seldom
-/// needs a short <c>log.cleaner.backoff.ms</c>.
+/// Timing starts when the topic's cleanup policy is changed to compact. The log cleaner's idle time therefore counts,
+/// so the broker should have a short <c>log.cleaner.backoff.ms</c>.
 /// </remarks>
 internal sealed class CompactionRun(BenchOptions options, Broker broker, Workload workload)
 {
@@ -34,13 +34,13 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
             settings);
     }
 
-    private async Task CompactAsync(string topic, string other, Action<RunResult> report, CancellationToken stop)
+    private async Task CompactAsync(string topic, string latencyTopic, Action<RunResult> report, CancellationToken stop)
     {
         var files = new CompactedFiles(options.Data, topic);
         var keys = Enumerable.Range(0, options.Keys).Select(key => Encoding.ASCII.GetBytes($"key-{key:D9}")).ToArray();
         using (var writer = new LoadProducer(options, workload, topic, rate: null, keys))
         {
-            // A broker may make the folder after it has responded that the topic is there.
+            // A broker may create the partition's folder after it has acknowledged the topic, so write a record first.
             writer.Send(new Limit(1, MaxDuration), stamped: false, stop);
             if (!files.Exist)
             {
@@ -53,7 +53,7 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
                 new Limit(options.Records ?? (DefaultBytes / workload.RecordBytes), MaxDuration), stamped: false, stop);
         }
 
-        using var producer = new LoadProducer(options, workload with { Partitions = 1 }, other, _rate);
+        using var producer = new LoadProducer(options, workload with { Partitions = 1 }, latencyTopic, _rate);
         producer.Send(new Limit(null, options.WarmUp), stamped: false, stop);
         var before = producer.Send(new Limit(null, options.Duration), stamped: false, stop);
         report(
@@ -64,12 +64,12 @@ internal sealed class CompactionRun(BenchOptions options, Broker broker, Workloa
         var start = Stopwatch.GetTimestamp();
         await broker.AlterAsync(topic, "cleanup.policy", "compact");
         var compacted = WhenDoneAsync(files, start, stop);
-        var meanwhile = producer.Send(new Limit(null, MaxDuration, () => compacted.IsCompleted), stamped: false, stop);
+        var duringCompaction = producer.Send(new Limit(null, MaxDuration, () => compacted.IsCompleted), stamped: false, stop);
         var elapsed = await compacted;
         report(
             new RunResult(
-                "compact", workload, _rate, bytes / workload.RecordBytes, elapsed, meanwhile.Acknowledged,
-                meanwhile.SendLag));
+                "compact", workload, _rate, bytes / workload.RecordBytes, elapsed, duringCompaction.Acknowledged,
+                duringCompaction.SendLag));
     }
 
     private static async Task<TimeSpan> WhenDoneAsync(CompactedFiles files, long start, CancellationToken stop)

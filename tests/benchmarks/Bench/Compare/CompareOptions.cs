@@ -3,7 +3,7 @@ using static Milena.Bench.BenchOptions;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>What the user typed after <c>bench compare</c>.</summary>
+/// <summary>The parsed command line of <c>bench compare</c>.</summary>
 public sealed record CompareOptions
 {
     private const int MaxRounds = 100;

@@ -3,19 +3,19 @@ using Milena.Bench.Raw;
 namespace Milena.Bench.Compare;
 
 /// <summary>
-/// Measures the chosen rows. The systems take turns in each round, so that changes in the machine's speed hit them
-/// alike.
+/// Runs the selected benchmarks (rows) for several repetitions (rounds). Each round measures every system, so that
+/// changes in the machine's speed affect all systems equally.
 /// </summary>
 /// <param name="reportRow">
-/// Gets a row's name when all its rounds have succeeded. The first failure ends the comparison.
+/// Called with a row's name when all its rounds have succeeded. The first failure ends the comparison.
 /// </param>
 internal sealed class Comparison(
     CompareOptions options, Measurements measurements, Action<string> reportRow, CancellationToken stop)
 {
     private const long MaxBytesPerWarmUpCycle = 100_000_000;
 
-    // Each round waits for the deletion of its files. Compaction keeps the default, because it deletes segments while
-    // it is measured.
+    // Each round waits until its files are deleted, so shorten the delay. The compaction benchmark keeps the default
+    // delay, because it deletes segments during the measurement.
     private const string PromptDeletion = "log.segment.delete.delay.ms=1000";
 
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(8);
@@ -48,7 +48,7 @@ internal sealed class Comparison(
         }
     }
 
-    // Both runtimes compile while they run; Java does so for about half a minute on two cores.
+    // Both .NET and Java need time for JIT compilation. Java needs about half a minute on two cores.
     private static void WarmUpCluster(MeasuredCluster cluster, TimeSpan duration)
     {
         var topic = cluster.CreateTopic(partitions: 8);

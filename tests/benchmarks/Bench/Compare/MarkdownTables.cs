@@ -22,7 +22,7 @@ internal sealed class MarkdownTables(string path)
                 $"{path} has {matches.Count} rows '{label}' under '{section}', and needs one.", BenchException.Failed);
         }
 
-        // The first part and the last one lie outside the table.
+        // The first and last parts are the text outside the row's outer '|' characters, not cells.
         var parts = _lines[row].Split('|');
         if (firstColumn + values.Length > parts.Length - 2)
         {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>One figure of one round.</summary>
+/// <summary>One measured value from one repetition (round) of a benchmark (row).</summary>
 public sealed record FigureSample(string Row, string Unit, string System, double Value);
 
 /// <summary>The figures of all rounds.</summary>

@@ -1,6 +1,6 @@
 namespace Milena.Bench.Compare;
 
-/// <summary>What a comparison has run on.</summary>
+/// <summary>The machine and Kafka version that a comparison ran on.</summary>
 public sealed record BenchMachine(int Cores, string Processor, string KafkaVersion);
 
 /// <summary>Knows which figure belongs in which cell of the README and of the manual.</summary>

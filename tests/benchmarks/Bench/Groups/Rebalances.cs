@@ -6,8 +6,8 @@ using Confluent.Kafka;
 namespace Milena.Bench.Groups;
 
 /// <summary>
-/// How long a group takes until each member has its part: when all come at once, when one more comes, and when one
-/// leaves.
+/// Measures how long a consumer group takes to reach a balanced assignment: after all members join at once, after one
+/// more joins, and after one leaves.
 /// </summary>
 internal sealed class Rebalances(BenchOptions options, Broker broker, CancellationToken stop)
 {
@@ -89,11 +89,11 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
         private readonly Dictionary<object, int> _counts = [];
         private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public void Change(object member, int by)
+        public void Change(object member, int delta)
         {
             lock (_counts)
             {
-                _counts[member] = _counts.GetValueOrDefault(member) + by;
+                _counts[member] = _counts.GetValueOrDefault(member) + delta;
                 _changed.TrySetResult();
                 _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
@@ -107,7 +107,7 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
             }
         }
 
-        /// <summary>All partitions are given out, and no member has more than one above another.</summary>
+        /// <summary>Waits until all partitions are assigned and the members' counts differ by at most one.</summary>
         public async Task WhenEqualAsync(int members)
         {
             while (true)

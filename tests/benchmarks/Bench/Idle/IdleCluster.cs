@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Bench.Idle;
 
-/// <summary>What a node takes part in besides being a broker.</summary>
+/// <summary>A node's role in the metadata quorum.</summary>
 internal enum QuorumPart
 {
     Leader,
@@ -26,25 +26,25 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
 
     public IReadOnlyList<IdleNode> Nodes => _nodes;
 
-    /// <summary>Where clients find it: its first nodes.</summary>
+    /// <summary>The bootstrap addresses for clients: those of the first three nodes.</summary>
     public string Bootstrap => string.Join(',', _nodes.Take(Voters).Select(node => node.Process.Address));
 
     /// <summary>
-    /// Starts nodes until there are so many, and waits until all are registered and three of them vote. The first of
-    /// all found the cluster.
+    /// Starts nodes until the cluster has <paramref name="count"/>, then waits until all are registered and three are
+    /// voters. The first nodes bootstrap the cluster.
     /// </summary>
     public async Task GrowToAsync(int count)
     {
-        var more = Enumerable.Range(_nodes.Count + 1, count - _nodes.Count).Select(id => new IdleNode(id)).ToList();
+        var newNodes = Enumerable.Range(_nodes.Count + 1, count - _nodes.Count).Select(id => new IdleNode(id)).ToList();
         if (_nodes.Count == 0)
         {
-            _join = string.Join(',', more.Take(Voters).Select(node => node.ClusterAddress));
+            _join = string.Join(',', newNodes.Take(Voters).Select(node => node.ClusterAddress));
         }
 
-        _nodes.AddRange(more);
-        foreach (var some in more.Chunk(StartedAtOnce))
+        _nodes.AddRange(newNodes);
+        foreach (var batch in newNodes.Chunk(StartedAtOnce))
         {
-            await Task.WhenAll(some.Select(node => Task.Run(() => node.Start(_join, _settings))));
+            await Task.WhenAll(batch.Select(node => Task.Run(() => node.Start(_join, _settings))));
         }
 
         Wait.Until(
@@ -106,7 +106,7 @@ internal sealed class IdleNode(int id)
 
     public string ClusterAddress => string.Create(CultureInfo.InvariantCulture, $"{Host}:{_clusterPort}");
 
-    /// <summary>What is spoken at each of its ports.</summary>
+    /// <summary>The node's ports, with the protocol of each.</summary>
     public IEnumerable<KeyValuePair<int, Channel>> Ports =>
         [new(Process.Port, Channel.Kafka), new(_clusterPort, Channel.Akka), new(_clusterPort + 1, Channel.Quorum)];
 

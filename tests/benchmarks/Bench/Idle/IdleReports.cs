@@ -41,7 +41,7 @@ internal sealed class IdleTable(TextWriter output)
         number.ToString(format, CultureInfo.InvariantCulture);
 }
 
-/// <summary>The same as one JSON object, for programs.</summary>
+/// <summary>Formats the idle benchmark's results as one JSON object.</summary>
 internal static class IdleJson
 {
     private static readonly JsonSerializerOptions Layout = new() { WriteIndented = true };

@@ -1,13 +1,14 @@
 namespace Milena.Bench.Idle;
 
-/// <summary>What nodes of one kind cost, on average.</summary>
-/// <param name="Nodes">How many there are in the cluster.</param>
-/// <param name="Partitions">Of the one topic; 0 where there is none.</param>
-/// <param name="Who">all, or what the node does in the metadata quorum: leader, voter or observer.</param>
-/// <param name="Count">How many of the nodes that is.</param>
+/// <summary>The average resource usage of the nodes with one quorum role.</summary>
+/// <param name="Nodes">The size of the cluster.</param>
+/// <param name="Partitions">The partition count of the only topic, or 0 if there is no topic.</param>
+/// <param name="Who">The quorum role ("leader", "voter" or "observer"), or "all".</param>
+/// <param name="Count">The number of nodes with that role.</param>
+/// <param name="Each">The average usage per node.</param>
 internal sealed record IdleResult(int Nodes, int Partitions, string Who, int Count, NodeRates Each);
 
-/// <summary>Has a cluster grow, and looks at each size what its nodes use while nobody uses them.</summary>
+/// <summary>Grows a cluster step by step, and measures the resource usage of its idle nodes at each size.</summary>
 internal sealed class IdleRuns(BenchOptions options, Action<IdleResult> report, CancellationToken stop)
 {
     /// <exception cref="OperationCanceledException">Stopped; the nodes are gone.</exception>
@@ -33,32 +34,32 @@ internal sealed class IdleRuns(BenchOptions options, Action<IdleResult> report, 
             return;
         }
 
-        var topic = options with
+        var adminOptions = options with
         {
             Bootstrap = cluster.Bootstrap,
             Replication = (short)Math.Min(options.Replication, cluster.Nodes.Count),
             Settings = []
         };
-        using var broker = await Broker.ConnectAsync(topic);
+        using var broker = await Broker.ConnectAsync(adminOptions);
         await broker.WithTopicAsync(partitions, _ => MeasureUsageAsync(cluster, partitions));
     }
 
     private async Task MeasureUsageAsync(IdleCluster cluster, int partitions)
     {
         await Task.Delay(options.WarmUp, stop);
-        var parts = cluster.ReadQuorumRoles();
+        var roles = cluster.ReadQuorumRoles();
         var before = ReadUsage(cluster);
         await Task.Delay(options.Duration, stop);
         var after = ReadUsage(cluster);
         var rates = cluster.Nodes.ToDictionary(node => node.Id, node => after[node.Id].Since(before[node.Id]));
         Report("all", rates.Values);
-        foreach (var part in parts.GroupBy(node => node.Value, node => rates[node.Key]).OrderBy(part => part.Key))
+        foreach (var part in roles.GroupBy(node => node.Value, node => rates[node.Key]).OrderBy(part => part.Key))
         {
             Report(part.Key.ToString().ToLowerInvariant(), [.. part]);
         }
 
-        void Report(string who, IReadOnlyCollection<NodeRates> some) =>
-            report(new(cluster.Nodes.Count, partitions, who, some.Count, NodeRates.Mean(some)));
+        void Report(string role, IReadOnlyCollection<NodeRates> nodeRates) =>
+            report(new(cluster.Nodes.Count, partitions, role, nodeRates.Count, NodeRates.Mean(nodeRates)));
     }
 
     private static Dictionary<int, NodeUsage> ReadUsage(IdleCluster cluster)

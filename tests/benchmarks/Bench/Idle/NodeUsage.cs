@@ -7,7 +7,7 @@ namespace Milena.Bench.Idle;
 /// <summary>What a node has used and sent since it started, at one moment.</summary>
 /// <param name="At">A timestamp of the system's clock.</param>
 /// <param name="SwitchesOfThreads">Voluntary and involuntary context switches, by thread id.</param>
-/// <param name="Sockets">What went out through each connection, by its two ends.</param>
+/// <param name="Sockets">The send counters of each connection, keyed by its local and remote endpoints.</param>
 internal sealed record NodeUsage(
     long At,
     TimeSpan Cpu,
@@ -17,7 +17,7 @@ internal sealed record NodeUsage(
 {
     private const string Switches = "ctxt_switches:";
 
-    /// <param name="sockets">Of all processes.</param>
+    /// <param name="sockets">The socket counters of all processes, by process id.</param>
     public static NodeUsage Of(NodeProcess node, ILookup<int, SocketCounters> sockets)
     {
         using var process = Process.GetProcessById(node.ProcessId);
@@ -63,7 +63,7 @@ internal sealed record NodeUsage(
             }
             catch (IOException) when (!Directory.Exists(thread))
             {
-                // It ended between the two looks, and what ended is not counted.
+                // The thread exited after it was listed. Exited threads are not counted.
             }
         }
 
@@ -74,18 +74,18 @@ internal sealed record NodeUsage(
 /// <summary>What a node costs.</summary>
 /// <param name="CpuMs">Milliseconds of processor time a second.</param>
 /// <param name="Switches">Context switches a second.</param>
-/// <param name="BytesSent">Bytes a second, without TCP's and IP's own.</param>
-/// <param name="Segments">TCP segments sent a second, those that only acknowledge among them.</param>
-/// <param name="MemoryBytes">At the end, shared pages among it.</param>
+/// <param name="BytesSent">Bytes sent per second, excluding TCP and IP headers.</param>
+/// <param name="Segments">TCP segments sent per second, including pure ACKs.</param>
+/// <param name="MemoryBytes">The working set at the end of the measurement, including shared pages.</param>
 internal sealed record NodeRates(
     double CpuMs, double Switches, IReadOnlyDictionary<Channel, double> BytesSent, double Segments, double MemoryBytes)
 {
-    /// <summary>Of some nodes, at least one.</summary>
-    public static NodeRates Mean(IReadOnlyCollection<NodeRates> some) => new(
-        some.Average(rates => rates.CpuMs),
-        some.Average(rates => rates.Switches),
+    /// <summary>Averages the rates of one or more nodes.</summary>
+    public static NodeRates Mean(IReadOnlyCollection<NodeRates> nodes) => new(
+        nodes.Average(rates => rates.CpuMs),
+        nodes.Average(rates => rates.Switches),
         Enum.GetValues<Channel>()
-            .ToDictionary(channel => channel, channel => some.Average(rates => rates.BytesSent[channel])),
-        some.Average(rates => rates.Segments),
-        some.Average(rates => rates.MemoryBytes));
+            .ToDictionary(channel => channel, channel => nodes.Average(rates => rates.BytesSent[channel])),
+        nodes.Average(rates => rates.Segments),
+        nodes.Average(rates => rates.MemoryBytes));
 }

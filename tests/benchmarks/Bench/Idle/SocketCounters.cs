@@ -17,9 +17,9 @@ public enum Channel
     Quorum,
 }
 
-/// <summary>What a process has sent through one TCP connection since that was made. The kernel counts.</summary>
-/// <param name="Ends">Names the connection: its own end, then the other.</param>
-/// <param name="Bytes">Without headers.</param>
+/// <summary>The kernel's counters of the data that a process has sent through one TCP connection.</summary>
+/// <param name="Ends">Identifies the connection: the local endpoint, then the remote endpoint.</param>
+/// <param name="Bytes">The bytes sent, excluding headers.</param>
 public sealed partial record SocketCounters(int ProcessId, string Ends, Channel Channel, long Bytes, long Segments)
 {
     private const int LocalColumn = 3;
@@ -53,7 +53,7 @@ public sealed partial record SocketCounters(int ProcessId, string Ends, Channel 
     /// As <c>ss -tinpHO</c> prints it: state, two queues, own end, other end, <c>users:(("name",pid=1,fd=2))</c>, and
     /// counters as <c>name:value</c>.
     /// </param>
-    /// <returns>Null for a connection of others, and for one that belongs to no process any more.</returns>
+    /// <returns>Null if the connection uses none of the ports, or no longer belongs to a process.</returns>
     public static SocketCounters? TryParse(string line, IReadOnlyDictionary<int, Channel> ports)
     {
         var columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);

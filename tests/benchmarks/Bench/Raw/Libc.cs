@@ -14,7 +14,7 @@ internal static class Libc
     private const int Interrupted = 4;
     private const int WouldBlock = 11;
 
-    /// <summary>Whether the last call has failed only for the moment.</summary>
+    /// <summary>Whether the last call failed with a transient error (EINTR or EAGAIN).</summary>
     public static bool CanRetry => Marshal.GetLastPInvokeError() is Interrupted or WouldBlock;
 
     /// <returns>The call's result, or 0 if the call has to be repeated.</returns>

@@ -40,7 +40,7 @@ internal sealed class LoadConnection : IDisposable
         _poller.WatchReads(Descriptor);
     }
 
-    /// <param name="dueTimestamp">From when its latency counts.</param>
+    /// <param name="dueTimestamp">The scheduled send time, from which the latency is measured.</param>
     public void SendRequest(long dueTimestamp)
     {
         _dueTimestamps.Enqueue(dueTimestamp);

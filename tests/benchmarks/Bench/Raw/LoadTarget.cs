@@ -9,7 +9,7 @@ public sealed record LoadTarget(int Port, string Topic, int Partition)
     public const string Host = "127.0.0.1";
 
     /// <summary>
-    /// Reads the partition's error and high watermark. It uses a fetch, because the floor serves those too.
+    /// Reads the partition's error and high watermark with a fetch, which <see cref="FloorServer"/> also supports.
     /// </summary>
     public FetchResponse.PartitionData ReadState()
     {

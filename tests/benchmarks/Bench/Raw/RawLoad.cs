@@ -7,12 +7,12 @@ namespace Milena.Bench.Raw;
 public sealed record RawLoadResult(long Requests, long Bytes, TimeSpan Elapsed, Percentiles Latency);
 
 /// <summary>
-/// A load that leaves the cores to the broker: ready-made requests on many connections, from one thread.
+/// A load generator that uses little CPU: one thread sends pre-encoded requests on many connections.
 /// </summary>
 /// <remarks>An instance runs once. It has a result only if every request has succeeded, and throws otherwise.</remarks>
 public sealed class RawLoad : IDisposable
 {
-    /// <summary>Fewer requests have no 99th percentile.</summary>
+    /// <summary>The minimum number of requests needed for a 99th percentile.</summary>
     public const int MinRequests = 100;
 
     private const int PollTimeoutMs = 100;
@@ -79,7 +79,7 @@ public sealed class RawLoad : IDisposable
     }
 
     /// <summary>
-    /// Sends at a fixed rate, on the connections in turn. Records have the time at which they are sent.
+    /// Sends at a fixed rate, round-robin over the connections. Each record's timestamp is its send time.
     /// </summary>
     public RawLoadResult RunAtRate(int requests, int requestsPerSecond)
     {

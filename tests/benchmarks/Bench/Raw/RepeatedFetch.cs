@@ -6,8 +6,8 @@ namespace Milena.Bench.Raw;
 
 /// <summary>Reads a partition from offset 0, one request at a time. Only whole batches count as throughput.</summary>
 /// <param name="deliveries">
-/// Takes the age of each batch, for a consumer that waits at the partition's end. Null for one that starts again at
-/// offset 0.
+/// If given, records the age of each fetched batch, and the consumer waits at the end of the partition. If null, the
+/// consumer restarts at offset 0 when it reaches the end.
 /// </param>
 public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistogram? deliveries = null)
     : RepeatedRequest(target, ApiKey.Fetch, Version, BuildRequest(target, maxBytes, maxWaitMs: 500))
@@ -18,7 +18,8 @@ public sealed class RepeatedFetch(LoadTarget target, int maxBytes, LatencyHistog
     internal const int OffsetFromEnd = sizeof(long) + sizeof(int);
 
     /// <summary>
-    /// After the high watermark, the last stable offset, no aborted transactions, and the length of the records.
+    /// The position of the records after the partition's error code. They follow the high watermark, the last stable
+    /// offset, an empty list of aborted transactions, and the records' length.
     /// </summary>
     internal const int RecordsAt = (2 * sizeof(long)) + (2 * sizeof(int));
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Milena.Benchmarks.EventStore;
 
 /// <summary>
-/// Names an event, whose key and bytes follow from it. So a read can be checked without a copy of what was written.
+/// Identifies an event. The key and data are derived from the id, so reads can be verified without storing the writes.
 /// </summary>
 /// <param name="Sequence">How many events the key has before this one.</param>
 internal readonly record struct EventId(long KeyNumber, int Sequence)
@@ -14,7 +14,7 @@ internal readonly record struct EventId(long KeyNumber, int Sequence)
 
     private static readonly byte[] Noise = NewNoise();
 
-    /// <summary>Keys do not ascend with their numbers, as the ids of entities mostly do not.</summary>
+    /// <summary>The key is scrambled, because real entity ids are usually not in ascending order.</summary>
     public string Key => string.Create(CultureInfo.InvariantCulture, $"account-{Scramble(KeyNumber):x16}");
 
     public ReadOnlySpan<byte> Data =>

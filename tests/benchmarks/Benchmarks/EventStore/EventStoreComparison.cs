@@ -31,12 +31,12 @@ internal static class EventStoreComparison
             {
                 var name = $"events_{part.Replace('-', '_')}";
                 var hasFsync = part == "fsync";
-                await using var ours = await MilenaEventStore.CreateAsync(node, name, hasFsync, options);
-                await using var theirs =
+                await using var milena = await MilenaEventStore.CreateAsync(node, name, hasFsync, options);
+                await using var postgres =
                     await PostgresEventStore.CreateAsync(server, name, hasFsync, part == "reads" ? 1 : options.Writers);
                 await (part == "reads"
-                    ? ReadComparison.RunAsync(ours, theirs, options.Keys)
-                    : CompareAppendsAsync(ours, theirs, hasFsync, options));
+                    ? ReadComparison.RunAsync(milena, postgres, options.Keys)
+                    : CompareAppendsAsync(milena, postgres, hasFsync, options));
                 Console.WriteLine($"The results are right. The node takes {node.MemoryBytes >> 20} MiB.\n");
             }
 
@@ -51,12 +51,12 @@ internal static class EventStoreComparison
     }
 
     private static async Task CompareAppendsAsync(
-        IEventStore ours, IEventStore theirs, bool hasFsync, EventStoreOptions options)
+        IEventStore milena, IEventStore postgres, bool hasFsync, EventStoreOptions options)
     {
         Console.WriteLine(
             $"Conditional appends {(hasFsync ? "with" : "without")} fsync: {options.Writers} writers, {EventId.DataBytes} bytes. "
                 + $"Milena clients: {options.Clients}, partitions: {options.Partitions}.");
-        AppendLoad[] loads = [new(theirs, options.Writers), new(ours, options.Writers)];
+        AppendLoad[] loads = [new(postgres, options.Writers), new(milena, options.Writers)];
         List<AppendLoad.Round>[] rounds = [[], []];
         for (var round = 0; round < WarmUpRounds + Rounds; round++)
         {
@@ -68,12 +68,12 @@ internal static class EventStoreComparison
 
         Console.WriteLine(
             $"{"",-12}{"appends/s",10}{"median ms",11}{"p99 ms",9}{"server CPU µs",15}{"client CPU µs",15}  all rounds");
-        var other = PrintMedian(theirs, rounds[0]);
-        var own = PrintMedian(ours, rounds[1]);
+        var postgresMedian = PrintMedian(postgres, rounds[0]);
+        var milenaMedian = PrintMedian(milena, rounds[1]);
         Console.WriteLine(
-            FormattableString.Invariant($"{"ratio",-12}{own.AppendsPerSecond / other.AppendsPerSecond,10:F2}")
-            + FormattableString.Invariant($"{own.Latencies.MedianMs / other.Latencies.MedianMs,11:F2}")
-            + FormattableString.Invariant($"{own.Latencies.P99Ms / other.Latencies.P99Ms,9:F2}"));
+            FormattableString.Invariant($"{"ratio",-12}{milenaMedian.AppendsPerSecond / postgresMedian.AppendsPerSecond,10:F2}")
+            + FormattableString.Invariant($"{milenaMedian.Latencies.MedianMs / postgresMedian.Latencies.MedianMs,11:F2}")
+            + FormattableString.Invariant($"{milenaMedian.Latencies.P99Ms / postgresMedian.Latencies.P99Ms,9:F2}"));
         foreach (var load in loads)
         {
             await load.CheckAsync();

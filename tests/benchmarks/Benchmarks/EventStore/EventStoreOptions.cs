@@ -16,10 +16,10 @@ internal sealed record EventStoreOptions
     /// <summary>How many Milena clients the writers share.</summary>
     public int Clients { get; private init; } = 1;
 
-    /// <summary>Of each round of appends.</summary>
+    /// <summary>The duration of each round of appends.</summary>
     public int Seconds { get; private init; } = 3;
 
-    /// <summary>In the store that is read.</summary>
+    /// <summary>The number of keys in the store for the read benchmark.</summary>
     public int Keys { get; private init; } = 10_000_000;
 
     public int Partitions { get; private init; } = 4;

@@ -8,13 +8,13 @@ internal interface IEventStore : IAsyncDisposable
     /// <summary>The CPU time that the server has used so far.</summary>
     TimeSpan ServerCpu { get; }
 
-    /// <param name="writer">From 0. A writer has one append at a time.</param>
+    /// <param name="writer">The zero-based writer index. Each writer has at most one append in flight.</param>
     /// <param name="expectedVersion">-1 for a new key.</param>
     /// <returns>The key's new version, or null for a conflict.</returns>
     ValueTask<long?> AppendAsync(int writer, string key, long expectedVersion, byte[] data);
 
     /// <summary>Fills the store in bulk.</summary>
-    /// <param name="longKeys">The keys with a lower number have several events.</param>
+    /// <param name="longKeys">The number of keys with several events. These keys have the lowest key numbers.</param>
     Task LoadAsync(IEnumerable<EventId> events, int longKeys);
 
     /// <summary>All events of a key, in their order.</summary>

@@ -49,8 +49,8 @@ internal sealed class MilenaEventStore(MilenaClient[] clients, string topic, int
     }
 
     /// <remarks>
-    /// The keys that are read get conditional appends, so that their records lie in the log as an application leaves
-    /// them.
+    /// The keys that the benchmark reads are written with conditional appends, so that their layout in the log matches
+    /// that of a real application.
     /// </remarks>
     public async Task LoadAsync(IEnumerable<EventId> events, int longKeys)
     {

@@ -19,7 +19,7 @@ internal sealed class PostgresEventStore(NpgsqlCommand[] inserts, NpgsqlCommand 
     private NpgsqlConnection Connection => select.Connection!;
 
     /// <summary>
-    /// A server for one node's work: without the log for replicas, and without a checkpoint during a measurement.
+    /// Starts a standalone server that writes no WAL for replication and takes no checkpoint during a measurement.
     /// </summary>
     public static PostgreSqlServer StartServer(int writers) => new(
         programs: null,

@@ -3,7 +3,8 @@ using System.Diagnostics;
 namespace Milena.Benchmarks.EventStore;
 
 /// <summary>
-/// Fills two stores with the same events, and times reads of keys with many events among keys with one.
+/// Fills two stores with the same events, and times reads of "long" keys, which have many events. All other keys are
+/// "short" and have one event.
 /// </summary>
 internal static class ReadComparison
 {
@@ -16,13 +17,13 @@ internal static class ReadComparison
     /// <summary>Enough for the JIT compiler's last tier, also in a small store.</summary>
     private const int MinWarmUpReads = 5000;
 
-    public static async Task RunAsync(IEventStore ours, IEventStore theirs, int keys)
+    public static async Task RunAsync(IEventStore milena, IEventStore postgres, int keys)
     {
         var longKeys = keys / KeysPerLongKey;
         var events = keys + (longKeys * (EventsPerLongKey - 1L));
         Console.WriteLine(
             $"Reads of the {EventsPerLongKey} events of one key, among {keys} keys with {events} events. One reader; times in ms.");
-        Side[] sides = [new(theirs), new(ours)];
+        Side[] sides = [new(postgres), new(milena)];
         await Task.WhenAll(
             sides.Select(side => Task.Run(() => side.Store.LoadAsync(Events(keys, longKeys), longKeys))));
         foreach (var side in sides)
@@ -56,15 +57,16 @@ internal static class ReadComparison
                 FormattableString.Invariant($"{side.Store.Name,-12}{time.MedianMs,9:F3}{time.P99Ms,9:F3}{cpu,12:F3}"));
         }
 
-        var other = times[0];
-        var own = times[1];
+        var postgresLatency = times[0];
+        var milenaLatency = times[1];
         Console.WriteLine(
             FormattableString.Invariant(
-                $"{"ratio",-12}{own.MedianMs / other.MedianMs,9:F2}{own.P99Ms / other.P99Ms,9:F2}"));
+                $"{"ratio",-12}{milenaLatency.MedianMs / postgresLatency.MedianMs,9:F2}{milenaLatency.P99Ms / postgresLatency.P99Ms,9:F2}"));
     }
 
     /// <summary>
-    /// In each hundredth of the sequence, every long key has one event, at a random place among the new short keys.
+    /// Generates the events in 100 passes. Each pass has one event per long key, in random order and interleaved with
+    /// new short keys.
     /// </summary>
     private static IEnumerable<EventId> Events(int keys, int longKeys)
     {

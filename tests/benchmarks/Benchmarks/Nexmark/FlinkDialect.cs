@@ -5,6 +5,7 @@ namespace Milena.Benchmarks.Nexmark;
 /// <summary>Nexmark's tables and queries in Flink SQL.</summary>
 internal static class FlinkDialect
 {
+    /// <summary>Regex replacements that translate PostgreSQL's functions and intervals to Flink SQL.</summary>
     private static readonly (string Pattern, string Replacement)[] Spellings =
     [
         (@"\b(tumble|hop)\((\w+), date_time,", "$1(TABLE $2, DESCRIPTOR(date_time),"),

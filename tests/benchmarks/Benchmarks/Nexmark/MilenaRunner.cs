@@ -8,7 +8,7 @@ namespace Milena.Benchmarks.Nexmark;
 /// <summary>Measures queries on one node, which is both the broker and the SQL server.</summary>
 internal sealed class MilenaRunner : IAsyncDisposable
 {
-    /// <summary>As long as Flink's mini-batches may hold back a result.</summary>
+    /// <summary>Matches the maximum latency of Flink's mini-batches.</summary>
     private const int CommitIntervalMs = 2000;
 
     private const int PollsPerStateCheck = 10;
@@ -33,7 +33,7 @@ internal sealed class MilenaRunner : IAsyncDisposable
 
     public AuctionSite Site { get; }
 
-    /// <summary>Ends with a restart, so that the node holds no memory from the load.</summary>
+    /// <summary>Starts the node, loads the events, and restarts the node to free the memory used for loading.</summary>
     public async Task StartAsync(EventGenerator events)
     {
         string[] arguments =

@@ -11,7 +11,7 @@ internal static class NexmarkComparison
 {
     public const string Name = "nexmark";
 
-    /// <summary>In event time. Both sides read a finished input, as fast as they can.</summary>
+    /// <summary>The event rate in event time. Both engines read a pre-generated input at full speed.</summary>
     private const int EventsPerSecond = 10_000;
 
     /// <returns>The exit code: 1 if a query has failed or a result is wrong, 2 for wrong arguments.</returns>

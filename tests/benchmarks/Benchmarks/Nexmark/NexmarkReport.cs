@@ -30,11 +30,11 @@ internal static class NexmarkReport
 
         void PrintRow(string title, IReadOnlyList<QueryOutcome> rows, string? check)
         {
-            var (ownSpeed, ownMemory) = Means(rows.Select(row => row.Milena));
-            var (speed, memory) = Means(rows.Select(row => row.Flink));
+            var (milenaSpeed, milenaMemory) = Means(rows.Select(row => row.Milena));
+            var (flinkSpeed, flinkMemory) = Means(rows.Select(row => row.Flink));
             Console.WriteLine(string.Format(
-                CultureInfo.InvariantCulture, Columns, title, ownSpeed, speed, ownSpeed / speed, ownMemory, memory,
-                ownMemory / memory, check));
+                CultureInfo.InvariantCulture, Columns, title, milenaSpeed, flinkSpeed, milenaSpeed / flinkSpeed, milenaMemory, flinkMemory,
+                milenaMemory / flinkMemory, check));
         }
 
         (double? Speed, double? Memory) Means(IEnumerable<Usage?> usages) => (

@@ -1,6 +1,6 @@
 namespace Milena.Benchmarks.Nexmark;
 
-/// <summary>What the benchmark has found for one query. A side that did not run it has no usage.</summary>
+/// <summary>The results for one query. An engine's usage is null if the engine did not run the query.</summary>
 internal sealed class QueryOutcome(NexmarkQuery query)
 {
     public NexmarkQuery Query => query;

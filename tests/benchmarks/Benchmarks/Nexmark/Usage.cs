@@ -30,7 +30,10 @@ internal sealed record Usage(TimeSpan Cpu, long PeakBytes)
         return new Usage(process.TotalProcessorTime - before, peakBytes);
     }
 
-    /// <summary>Compiling and cleaning up go on after a run, and must not count for the next.</summary>
+    /// <summary>
+    /// Waits until the process uses at most 10% of a core, or until <see cref="MaxIdleWait"/> passes. JIT compilation
+    /// and cleanup continue after a run, and must not count towards the next run.
+    /// </summary>
     private static async Task WhenIdleAsync(Process process)
     {
         var began = Stopwatch.GetTimestamp();

@@ -6,7 +6,7 @@ using Milena.Security.Authentication;
 
 namespace Milena.Broker.Tests.Metadata;
 
-/// <summary>Images for tests: applied, compared, and made up at random.</summary>
+/// <summary>Helpers that build, compare and randomly generate metadata images.</summary>
 internal static class Images
 {
     public static readonly Guid Orders = new("11111111-0000-0000-0000-000000000001");
@@ -76,7 +76,7 @@ internal static class Images
         return image;
     }
 
-    /// <summary>A change that is possible on this image, as records of one decision.</summary>
+    /// <summary>Generates the records of one random change that is valid for the image.</summary>
     public static IEnumerable<IMessage> RandomChange(MetadataImage image, Random random)
     {
         var topics = image.TopicsById.Values.OrderBy(topic => topic.Id).ToList();

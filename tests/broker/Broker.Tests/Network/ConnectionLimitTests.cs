@@ -26,8 +26,8 @@ public class ConnectionLimitTests : SocketTest
         for (var id = 1; id <= 20; id++)
         {
             await server.Dispatcher.ArrivalsAsync(1);
-            // One more than the limit may have been started: it is the one that found the queue full; and one is with
-            // the writer.
+            // Up to four requests may be in progress: two in the queue, one held by the response writer, and one that
+            // was dispatched before it found the queue full.
             Assert.InRange(server.Dispatcher.Count, id, id + 3);
             server.Dispatcher.Respond(id, new MetadataResponse());
             Assert.Equal(id, await client.ReadCorrelationIdAsync());
@@ -74,7 +74,7 @@ public class ConnectionLimitTests : SocketTest
     [Fact]
     public async Task Connections_are_bounded_in_all_and_per_address_and_a_closed_one_makes_space()
     {
-        // Of 404 file descriptors, half are the logs', and 200 are kept.
+        // Of 404 file descriptors, half go to logs and 200 are reserved. That leaves two for connections.
         await using var server = await StartServerAsync(limits: ConnectionLimits.None.Within(descriptors: 404));
         var first = server.Connect();
         using var second = server.Connect();
@@ -105,7 +105,7 @@ public class ConnectionLimitTests : SocketTest
         using var logs = new CapturedLogs();
         await using var server =
             await StartServerAsync(limits: ConnectionLimits.None with { MaxConnections = 0 }, logs: logs);
-        await AreRejectedAsync(20);
+        await AssertRejectedAsync(20);
         Assert.StartsWith(
             "Listener TEST refused a connection from 127.0.0.1: there are 0 connections already",
             Assert.Single(logs.Messages));
@@ -113,10 +113,10 @@ public class ConnectionLimitTests : SocketTest
         Assert.Contains("refused 19 more connections", logs.Messages.Skip(1).Single());
         server.Time.Advance(TimeSpan.FromMinutes(5));
         Assert.Equal(2, logs.Messages.Count);
-        await AreRejectedAsync(1);
+        await AssertRejectedAsync(1);
         Assert.Contains("refused a connection", logs.Messages.Skip(2).Single());
 
-        async Task AreRejectedAsync(int count)
+        async Task AssertRejectedAsync(int count)
         {
             for (var i = 0; i < count; i++)
             {
@@ -134,6 +134,8 @@ public class ConnectionLimitTests : SocketTest
         quota.Change(ConnectionLimits.None with { MaxConnectionsPerAddress = 0 });
         var limits = new AddressLimits(quota, logs);
         await limits.ChangeAsync("localhost:1, ::ffff:10.0.0.1:2, fe80::1:1, nonsense");
+
+        // TryEnter returns null if it admits the connection, and otherwise the reason for the rejection.
         Assert.Null(quota.TryEnter("127.0.0.1", isBroker: false));
         Assert.NotNull(quota.TryEnter("127.0.0.1", isBroker: false));
         Assert.Null(quota.TryEnter("10.0.0.1", isBroker: false));
@@ -246,7 +248,7 @@ public class ConnectionLimitTests : SocketTest
         }
 
         Assert.Equal(1, server.Quota.Total);
-        // Time only counts once the response has filled what the system keeps for the client.
+        // The idle time starts only when the response has filled the socket buffers.
         await server.PassUntilAsync(server.WaitForCapacityAsync(0), TimeSpan.FromMinutes(1));
     }
 
@@ -271,8 +273,8 @@ public class ConnectionLimitTests : SocketTest
         var logs = new CapturedLogs();
         var server = await StartServerAsync(logs: logs);
         using var client = server.Connect();
-        // With a response to another one before it: the writer may not have come to the request yet when the server
-        // stops, and names the last that it had.
+        // Complete one Metadata request first. The log message names the response writer's latest request, and the
+        // writer may not have reached the second request when the server stops.
         client.Send(ApiKey.Metadata, MetadataVersion, 1, AnyRequest);
         await server.Dispatcher.ArrivalsAsync(1);
         server.Dispatcher.Respond(1, new MetadataResponse());

@@ -11,10 +11,10 @@ public sealed class EventLoopTests
     public async Task Blocked_work_does_not_stop_its_loop()
     {
         var loop = NextLoop();
-        using var all = new Barrier(5);
+        using var barrier = new Barrier(5);
         await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => loop.RunAsync(() =>
         {
-            Assert.True(all.SignalAndWait(Wait.Timeout));
+            Assert.True(barrier.SignalAndWait(Wait.Timeout));
             return Task.CompletedTask;
         }))).InTime();
     }
@@ -42,7 +42,7 @@ public sealed class EventLoopTests
     }
 
     /// <remarks>
-    /// The end of a short stream arrives in one event with its bytes. A long one fills the socket's buffers.
+    /// With a short stream, the data and the end of stream arrive in one event. A long stream fills the socket buffers.
     /// </remarks>
     [SkippableTheory]
     [InlineData(100, 200)]

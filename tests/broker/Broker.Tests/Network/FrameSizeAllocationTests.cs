@@ -15,13 +15,15 @@ public class FrameSizeAllocationTests : SocketTest
         for (var i = 0; i < 10; i++)
         {
             using var greedy = server.Connect();
+
+            // Declare 90 MiB, but send only the API key (Metadata) and the version.
             greedy.Send([.. RawClient.Size(90 << 20), 0, 3, 0, 12]);
         }
 
         using var other = server.Connect();
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
-        // Connections are accepted in their order, so all others have been, and have ended.
+        // Connections are accepted in order, so the ten earlier ones have been accepted. Wait until they have closed.
         await server.WaitForCapacityAsync(1);
         Assert.InRange(GC.GetTotalAllocatedBytes(precise: true) - before, 0, 64 << 20);
     }

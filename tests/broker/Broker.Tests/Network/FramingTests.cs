@@ -34,7 +34,7 @@ public class FramingTests : SocketTest
             client.Send(ApiKey.Metadata, MetadataVersion, id, AnyRequest);
         }
 
-        // All three are in work at once: a fetch that waits holds up nobody's produce.
+        // All three are processed concurrently, so that a waiting fetch, for example, does not delay a produce.
         await server.Dispatcher.ArrivalsAsync(3);
         server.Dispatcher.Respond(3, new MetadataResponse());
         server.Dispatcher.Respond(2, new MetadataResponse());
@@ -79,21 +79,21 @@ public class FramingTests : SocketTest
         client.Send(ApiKey.Fetch, 12, 1, new FetchRequest());
         await server.Dispatcher.ArrivalsAsync(1);
         var connection = server.Dispatcher[1].Context.Connection;
-        var woken = 0;
-        var other = 0;
-        using var watch = connection.OnWake(() => woken++);
-        using (connection.OnWake(() => other++))
+        var wakeUps = 0;
+        var disposedWatcherWakeUps = 0;
+        using var watch = connection.OnWake(() => wakeUps++);
+        using (connection.OnWake(() => disposedWatcherWakeUps++))
         {
             connection.WakeUp();
         }
 
-        Assert.Equal((1, 1, 1), (connection.WakeCount, woken, other));
+        Assert.Equal((1, 1, 1), (connection.WakeCount, wakeUps, disposedWatcherWakeUps));
         client.Send(ApiKey.Fetch, 12, 2, new FetchRequest());
         await server.Dispatcher.ArrivalsAsync(1);
-        Assert.Equal((1, 1), (connection.WakeCount, woken));
+        Assert.Equal((1, 1), (connection.WakeCount, wakeUps));
         client.Send(ApiKey.Metadata, MetadataVersion, 3, AnyRequest);
         await server.Dispatcher.ArrivalsAsync(1);
-        Assert.Equal((2, 2, 1), (connection.WakeCount, woken, other));
+        Assert.Equal((2, 2, 1), (connection.WakeCount, wakeUps, disposedWatcherWakeUps));
         for (var id = 1; id <= 3; id++)
         {
             server.Dispatcher.Respond(id, new MetadataResponse());
@@ -186,14 +186,13 @@ public class FramingTests : SocketTest
         await client.ClosedAsync(what);
         other.Send(ApiKey.ApiVersions, 0, 5, new ApiVersionsRequest());
         Assert.Equal(5, await other.ReadCorrelationIdAsync());
-        // What the other's request holds is given back when its response has been sent, which the client may have read
-        // by then.
+        // The request's memory is released after its response is sent, so the client may see the response first.
         await server.WhenBudgetAsync(budget => budget.Held == 0);
     }
 
     /// <summary>
-    /// As librdkafka 2.16 asks for all topics: it reserves four bytes for the list, and one is enough to say that there
-    /// is none.
+    /// librdkafka 2.16 sends three extra bytes when it requests all topics: it reserves four bytes for the list's
+    /// length, but a null list takes only one.
     /// </summary>
     [Fact]
     public async Task Bytes_behind_a_request_are_passed_over()
@@ -214,6 +213,8 @@ public class FramingTests : SocketTest
     {
         await using var server = await StartServerAsync();
         using var client = server.Connect();
+
+        // API key 18 (ApiVersions), version 99, correlation id 3, and an empty client id.
         client.Send([.. RawClient.Size(10), 0, 18, 0, 99, 0, 0, 0, 3, 0, 0]);
         var frame = await client.ReadFrameAsync();
         Assert.True(ApiCatalog.TryReadResponse(18, 0, frame.AsMemory(sizeof(int)), out var response));

@@ -68,7 +68,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     public async Task Batches_are_handed_over_and_are_as_they_were_when_they_come_back()
     {
         var batch = Batches.Plain();
-        var was = batch.ToArray();
+        var originalBytes = batch.ToArray();
         var request = new ProduceRequest
         {
             TopicData = [new() { Name = "orders", PartitionData = [new() { Records = new Records(batch) }] }],
@@ -77,11 +77,11 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
         var taken = MemoryMarshal.AsMemory(
             ((ProduceRequest)_node[1].Request).TopicData[0].PartitionData[0].Records.Memory);
         Assert.True(MemoryMarshal.TryGetArray<byte>(taken, out var array) && ReferenceEquals(batch, array.Array));
-        // As a log that appends it at offset 7, or so.
+        // Overwrite the 61-byte batch header, which a log modifies when it appends the batch.
         taken.Span[..61].Fill(7);
         _node.Respond(1, new ProduceResponse());
         await produce;
-        Assert.Equal(was, batch);
+        Assert.Equal(originalBytes, batch);
     }
 
     [Fact]
@@ -131,11 +131,11 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     {
         var heartbeat = RequestAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest());
         var waiting = RequestAsync<OffsetCommitResponse>(ApiKey.OffsetCommit, new OffsetCommitRequest());
-        var reported = _connection.TellAsync(ApiKey.Produce, new ProduceRequest(), default);
+        var oneWayProduce = _connection.TellAsync(ApiKey.Produce, new ProduceRequest(), default);
         _listener.Dispose();
         await Assert.ThrowsAsync<IOException>(() => heartbeat);
         await Assert.ThrowsAsync<IOException>(() => waiting);
-        await Assert.ThrowsAsync<IOException>(() => reported.InTime());
+        await Assert.ThrowsAsync<IOException>(() => oneWayProduce.InTime());
         Assert.True(_connection.IsClosed);
         await Assert.ThrowsAsync<IOException>(
             () => RequestAsync<HeartbeatResponse>(ApiKey.Heartbeat, new HeartbeatRequest()));
@@ -163,7 +163,7 @@ public sealed class InProcessConnectionTests : IAsyncLifetime
     private Task<Answer<T>> RequestAsync<T>(ApiKey key, IRequestMessage request)
         where T : IResponseMessage => _connection.AskAsync<T>(key, request, Wait.Timeout, default);
 
-    /// <summary>Records whose reader is done with them when the task completes.</summary>
+    /// <summary>A records source whose task completes when it is disposed.</summary>
     private sealed class Disposed : TaskCompletionSource, IRecordsSource
     {
         public int Length => 1;

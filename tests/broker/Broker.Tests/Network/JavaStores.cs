@@ -14,24 +14,31 @@ internal static class JavaStores
         var secret = Encoding.BigEndianUnicode.GetBytes(password);
         byte[] store =
         [
-            0xFE, 0xED, 0xFE, 0xED, .. EncodeInt32(2), .. EncodeInt32(1), .. EncodeInt32(1), 0, 1, (byte)'a',
-            .. new byte[8],
+            0xFE, 0xED, 0xFE, 0xED, // Magic number
+            .. EncodeInt32(2), // Format version
+            .. EncodeInt32(1), // Entry count
+            .. EncodeInt32(1), // Entry type: private key
+            0, 1, (byte)'a', // Alias
+            .. new byte[8], // Creation time
             .. WithLength(Protect(certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKey(), secret)),
-            .. EncodeInt32(1), 0, 5, .. "X.509"u8,
+            .. EncodeInt32(1), 0, 5, .. "X.509"u8, // Certificate count and type
             .. WithLength(certificate.RawData),
         ];
+
+        // The file ends with an integrity hash. The format prescribes this fixed phrase.
         return [.. store, .. SHA1.HashData([.. secret, .. "Mighty Aphrodite"u8, .. store])];
     }
 
+    /// <summary>Encrypts a key as JKS does: XOR with a chain of 20-byte SHA-1 hashes of password and salt.</summary>
     private static byte[] Protect(byte[] key, byte[] secret)
     {
         var salt = RandomNumberGenerator.GetBytes(20);
-        var hidden = (byte[])key.Clone();
+        var encrypted = (byte[])key.Clone();
         var hash = salt;
-        for (var i = 0; i < hidden.Length; i++)
+        for (var i = 0; i < encrypted.Length; i++)
         {
             hash = i % 20 == 0 ? SHA1.HashData([.. secret, .. hash]) : hash;
-            hidden[i] ^= hash[i % 20];
+            encrypted[i] ^= hash[i % 20];
         }
 
         var writer = new AsnWriter(AsnEncodingRules.DER);
@@ -43,7 +50,7 @@ internal static class JavaStores
                 writer.WriteNull();
             }
 
-            writer.WriteOctetString([.. salt, .. hidden, .. SHA1.HashData([.. secret, .. key])]);
+            writer.WriteOctetString([.. salt, .. encrypted, .. SHA1.HashData([.. secret, .. key])]);
         }
 
         return writer.Encode();

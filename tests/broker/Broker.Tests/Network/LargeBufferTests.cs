@@ -25,8 +25,8 @@ public class LargeBufferTests : SocketTest
         await client.ReadCorrelationIdAsync();
         await server.WhenBudgetAsync(budget => budget.Held == 0);
 
-        // .NET's shared pool too releases an array, after half a minute or more. So a later collection would show
-        // nothing.
+        // Stop waiting after 25 s. The shared ArrayPool also releases arrays after about 30 s, so a later collection
+        // would not prove that the buffer was unpooled.
         var waited = Stopwatch.StartNew();
         var collections = 0;
         Wait.Until(() =>

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Network;
 
-/// <summary>A partition's log in a folder of its own, with records that differ from place to place.</summary>
+/// <summary>A partition log in a temporary folder, filled with batches of different sizes.</summary>
 internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
 {
     private readonly FakeTimeProvider _time = TestClock.Create();
@@ -17,8 +17,7 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
         Log = Log.Open(Folder, settings, environment, new LogRecovery(CleanShutdown: true, 0, 0));
         for (var i = 0; i < batches; i++)
         {
-            // The value's bytes are all alike, its length is not: so no two batches have the same bytes at the same
-            // place.
+            // All value bytes are equal, so vary the lengths to make the batches distinguishable.
             Log.Append(
                 Batches.Plain(records: 1 + (i % 3), valueBytes: (batchBytes + i) / (1 + (i % 3))),
                 leaderEpoch: 0,

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Network;
 
-/// <summary>What requests in work may take together, and what one client can do to the others with it.</summary>
+/// <summary>Tests the shared memory limit for in-flight requests, and that one client cannot starve others.</summary>
 public class MemoryBudgetTests : SocketTest
 {
     private const short ProduceVersion = 9;
@@ -54,11 +54,11 @@ public class MemoryBudgetTests : SocketTest
                     Bytes: RawClient.Frame(
                         ApiKey.Produce, ProduceVersion, id, CreateProduceRequest(new byte[3 * MiB]))))
             .ToList();
-        // What the server does not read yet may be more than the system keeps for a connection: then sending waits.
+        // Send on other threads, because Send blocks when the server stops reading and the socket buffers are full.
         var halves = uploads.ConvertAll(
             upload => Task.Run(() => upload.Client.Send(upload.Bytes[..(MiB + (MiB / 2))])));
         await server.WhenBudgetAsync(budget => budget.Held >= 4 * MiB);
-        var rest = uploads.Zip(halves, async (upload, half) =>
+        var secondHalves = uploads.Zip(halves, async (upload, half) =>
         {
             await half;
             await Task.Run(() => upload.Client.Send(upload.Bytes[(MiB + (MiB / 2))..]));
@@ -74,7 +74,7 @@ public class MemoryBudgetTests : SocketTest
             server.Dispatcher.Respond(arrived, new ProduceResponse());
         }
 
-        await Task.WhenAll(rest);
+        await Task.WhenAll(secondHalves);
         foreach (var (client, _) in uploads)
         {
             await client.ReadCorrelationIdAsync();
@@ -114,7 +114,7 @@ public class MemoryBudgetTests : SocketTest
 
         using var follower = server.Connect();
         follower.Send(ApiKey.Fetch, 12, 3, new FetchRequest());
-        // With this one a follower ends the wait of its own fetch.
+        // A follower sends an empty produce request like this to wake up its own waiting fetch.
         follower.Send(ApiKey.Produce, ProduceVersion, 4, new ProduceRequest { Acks = 0 });
         follower.Send(ApiKey.Heartbeat, 4, 5, new HeartbeatRequest { GroupId = "g", MemberId = "m" });
         await server.Dispatcher.ArrivalsAsync(3);

@@ -7,15 +7,15 @@ using Milena.Threading;
 namespace Milena.Broker.Tests.Network;
 
 /// <summary>
-/// Parks every request until the test serves it; ApiVersions and logins are served at once. All but offset commits may
-/// overlap with any other.
+/// Holds each request until the test calls <see cref="Respond"/>. ApiVersions and SASL requests are answered
+/// immediately. Every request except OffsetCommit may run concurrently with earlier requests.
 /// </summary>
 internal sealed class ParkingDispatcher : IRequestDispatcher
 {
     private readonly ConcurrentDictionary<int, Parked> _parked = new();
     private readonly SemaphoreSlim _arrived = new(0);
 
-    /// <param name="PendingBefore">Requests that had come and were not served when this one came.</param>
+    /// <param name="PendingBefore">The number of earlier requests without a response when this one arrived.</param>
     public sealed record Parked(
         RequestContext Context,
         IRequestMessage Request,
@@ -39,7 +39,7 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
             return ValueTask.FromResult<IResponseMessage?>(new ApiVersionsResponse());
         }
 
-        // As the broker's handlers do.
+        // Pass SASL requests to the connection's login, as the broker's handlers do.
         if (request is SaslHandshakeRequest handshake)
         {
             return ValueTask.FromResult<IResponseMessage?>(context.Connection.Login!.Begin(context, handshake));
@@ -71,7 +71,7 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
             ApiKeys = [new() { ApiKey = 18, MaxVersion = 4 }],
         };
 
-    /// <summary>Waits until that many more requests have come.</summary>
+    /// <summary>Waits for the next <paramref name="count"/> requests to arrive.</summary>
     public async Task ArrivalsAsync(int count)
     {
         for (var i = 0; i < count; i++)
@@ -86,7 +86,7 @@ internal sealed class ParkingDispatcher : IRequestDispatcher
 
     public Parked this[int correlationId] => _parked[correlationId];
 
-    /// <summary>Serves the request that came with this correlation id; null means that it wants no response.</summary>
+    /// <summary>Completes the request with this correlation id. If the response is null, nothing is sent.</summary>
     public void Respond(int correlationId, IResponseMessage? response) =>
         _parked[correlationId].Response.SetResult(response);
 

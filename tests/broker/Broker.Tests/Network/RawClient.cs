@@ -35,7 +35,7 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
         return bytes;
     }
 
-    /// <param name="start">What was read of the frame already; at least its size.</param>
+    /// <param name="start">The bytes of the frame that were already read. Must include the size prefix.</param>
     /// <returns>The frame's bytes after its size.</returns>
     public async Task<byte[]> ReadFrameAsync(byte[]? start = null)
     {
@@ -74,7 +74,7 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
     public async Task<int> ReadCorrelationIdAsync() => CorrelationIdOf(await ReadFrameAsync());
 
     /// <summary>
-    /// Waits until the server has closed, in order or by a reset, and fails when it responds instead.
+    /// Waits until the server closes or resets the connection. Fails if the server sends data instead.
     /// </summary>
     public async Task ClosedAsync(string why)
     {

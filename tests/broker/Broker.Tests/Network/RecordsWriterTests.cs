@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Network;
 
-/// <summary>Records that are sent from their file, and records that are copied, for the same clients.</summary>
+/// <summary>Tests both ways of sending records: directly from their file, and copied through a buffer.</summary>
 public class RecordsWriterTests : SocketTest
 {
     /// <summary>The last version whose response header has no tagged fields.</summary>
@@ -199,7 +199,7 @@ public class RecordsWriterTests : SocketTest
     }
 
     /// <summary>
-    /// More than the system keeps for a connection, so that a client that stops reading stops the sending.
+    /// Creates a log larger than the socket buffers, so that sending blocks when the client stops reading.
     /// </summary>
     private static LogOnDisk CreateLargeLog() => new(LargeBatches, LargeBatchBytes, segmentBytes: 1 << 30);
 

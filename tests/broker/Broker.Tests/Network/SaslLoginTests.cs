@@ -139,6 +139,8 @@ public class SaslLoginTests : SocketTest
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
+
+        // Declare the maximum size, but send only the API key (SaslAuthenticate) and the version.
         client.Send([.. RawClient.Size(512 * 1024), .. new byte[] { 0, 36, 0, 2 }]);
         using var other = server.Connect();
         other.Send(RawClient.Size((512 * 1024) + 1));
@@ -174,7 +176,7 @@ public class SaslLoginTests : SocketTest
             client.Send(sent);
         }
 
-        // Connections are accepted in their order: when this one is served, all others have been.
+        // Connections are accepted in order, so once this one is served, all earlier ones have been accepted.
         using (var last = server.Connect())
         {
             Assert.Equal(ErrorCode.None, (await LogInAsync(last, 1, "alice", "secret")).ErrorCode);

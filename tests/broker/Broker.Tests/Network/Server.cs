@@ -11,7 +11,7 @@ using Milena.Wire;
 
 namespace Milena.Broker.Tests.Network;
 
-/// <summary>A listener on a free port of the loopback, with a clock of its own.</summary>
+/// <summary>A listener on a free loopback port, with a fake clock.</summary>
 internal sealed class Server : IAsyncDisposable
 {
     private readonly KafkaListener _listener;
@@ -34,13 +34,13 @@ internal sealed class Server : IAsyncDisposable
 
     public ConnectionQuota Quota { get; }
 
-    /// <summary>Bytes of requests in work, of all connections.</summary>
+    /// <summary>Tracks the bytes of in-flight requests across all connections.</summary>
     public ByteBudget Budget { get; }
 
     public ParkingDispatcher Dispatcher { get; }
 
     /// <param name="settings">
-    /// Null for the defaults without an idle timeout, because the server's clock runs faster than its clients.
+    /// If null, uses the defaults without an idle timeout, which advancing the fake clock would otherwise trigger.
     /// </param>
     public static Task<Server> StartAsync(
         NetworkSettings? settings = null,
@@ -74,10 +74,10 @@ internal sealed class Server : IAsyncDisposable
         return new Server(listener, time, quota, budget, dispatcher);
     }
 
-    /// <summary>Begins to accept, unless it has done so since its start.</summary>
+    /// <summary>Starts accepting connections on a server that was started with <c>open: false</c>.</summary>
     public void Open() => _listener.Open();
 
-    /// <summary>As <see cref="Connect"/>, without a thread that waits.</summary>
+    /// <summary>The asynchronous version of <see cref="Connect"/>.</summary>
     public async Task<RawClient> ConnectAsync()
     {
         var client = new TcpClient { NoDelay = true, SendTimeout = (int)Wait.Timeout.TotalMilliseconds };
@@ -109,8 +109,8 @@ internal sealed class Server : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until no more connections are left: the server learns of a closed one a moment after its client has closed
-    /// it.
+    /// Waits until at most <paramref name="connections"/> connections remain. The server notices a disconnect only
+    /// shortly after the client has closed.
     /// </summary>
     public Task WaitForCapacityAsync(int connections) =>
         Wait.WhenAsync(
@@ -122,7 +122,8 @@ internal sealed class Server : IAsyncDisposable
         Wait.WhenAsync(Budget.NextChange, () => holds(Budget), () => $"{Budget.Held} bytes are held", expected);
 
     /// <summary>
-    /// Lets time pass until something has happened: the server may not have begun to count when the first step is over.
+    /// Advances the clock repeatedly until the task completes. One step is not enough, because the server may start
+    /// its timer after that step.
     /// </summary>
     public async Task PassUntilAsync(Task happened, TimeSpan step)
     {
@@ -136,8 +137,8 @@ internal sealed class Server : IAsyncDisposable
     }
 
     /// <summary>
-    /// A failed test leaves requests without a response, and the server waits for them by its own clock, which nothing
-    /// moves then.
+    /// Stops the server. A failed test can leave pending requests, which the server waits for on the fake clock. If
+    /// the stop hangs, this method therefore advances the clock.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

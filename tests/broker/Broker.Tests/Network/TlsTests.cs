@@ -94,7 +94,7 @@ public class TlsTests : SocketTest, IDisposable
     [InlineData("unnamed", "no rule in ssl.principal.mapping.rules")]
     public async Task A_wrong_certificate_of_a_client_is_explained_in_the_log(string kind, string reason)
     {
-        // One of the same name, whose signatures do not fit the key that is trusted.
+        // The "forged" CA has the name of the trusted CA, but a different key.
         using var other = new TestCertificates(kind == "forged" ? "Test CA" : "Another CA");
         var file = kind switch
         {
@@ -108,7 +108,7 @@ public class TlsTests : SocketTest, IDisposable
         await using var server = await StartAsync(ClientCertificates.Required, "RULE:^CN=([a-z]+).*$/$1/");
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
-            // With TLS 1.3 the client hears of it with its first response.
+            // With TLS 1.3, the client notices the rejection only when it reads its first response.
             using var client = await server.ConnectAsync(Trusting with { KeyStoreFile = file });
             client.Send(ApiKey.ApiVersions, 3, 1, BrokerVersions.Request());
             await client.ReadFrameAsync();
@@ -142,10 +142,12 @@ public class TlsTests : SocketTest, IDisposable
         server.Time.Advance(TimeSpan.FromSeconds(1));
         using var after = await server.ConnectAsync(new TlsOptions { TrustStoreFile = newer.Authority });
         await Assert.ThrowsAsync<IOException>(() => server.ConnectAsync(Trusting));
+
+        // If the file is only partly written, the server keeps the last valid certificate.
         File.WriteAllText(Path.Combine(_certificates.Folder, "server.pem"), "half a fi");
         server.Time.Advance(TimeSpan.FromSeconds(1));
-        using var still = await server.ConnectAsync(new TlsOptions { TrustStoreFile = newer.Authority });
-        foreach (var client in new[] { before, after, still })
+        using var afterCorruption = await server.ConnectAsync(new TlsOptions { TrustStoreFile = newer.Authority });
+        foreach (var client in new[] { before, after, afterCorruption })
         {
             client.Send(ApiKey.ApiVersions, 3, 1, BrokerVersions.Request());
             Assert.Equal(1, await client.ReadCorrelationIdAsync());
@@ -157,6 +159,8 @@ public class TlsTests : SocketTest, IDisposable
     {
         await using var server = await StartAsync();
         using var client = server.Connect();
+
+        // Send only the first three bytes of a TLS handshake record.
         client.Send(22, 3, 1);
         await server.PassUntilAsync(client.ClosedAsync("half a greeting"), TimeSpan.FromSeconds(32));
 
@@ -182,19 +186,19 @@ public class TlsTests : SocketTest, IDisposable
                     new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000))
                     + "\n" + certificate.ExportCertificatePem()),
         });
-        var right = new TlsOptions
+        var validOptions = new TlsOptions
         {
             KeyStoreFile = file,
             KeyStorePassword = TestCertificates.Password,
             TrustStoreFile = kind == "pem" ? _certificates.Authority : file,
             TrustStorePassword = TestCertificates.Password
         };
-        var loaded = new CertificateStores(right, TimeProvider.System).Current;
+        var loaded = new CertificateStores(validOptions, TimeProvider.System).Current;
         Assert.Equal(certificate.RawData, loaded.Identity!.TargetCertificate.RawData);
         Assert.True(loaded.Identity.TargetCertificate.HasPrivateKey);
         Assert.Single(loaded.Trusted!);
         var error = Assert.Throws<FormatException>(
-            () => new CertificateStores(right with { KeyStorePassword = "wrong" }, TimeProvider.System));
+            () => new CertificateStores(validOptions with { KeyStorePassword = "wrong" }, TimeProvider.System));
         Assert.Contains("password", error.Message, StringComparison.Ordinal);
         Assert.Contains(file, error.Message, StringComparison.Ordinal);
     }

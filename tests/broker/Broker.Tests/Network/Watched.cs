@@ -7,8 +7,8 @@ using Milena.Threading;
 namespace Milena.Broker.Tests.Network;
 
 /// <summary>
-/// Another source's bytes, with its file shown or kept to itself, and a count of what was read instead of sent from the
-/// file.
+/// Wraps a records source, and counts the bytes that are copied instead of being sent directly from the file. If
+/// <paramref name="showsFile"/> is false, the file is hidden, which forces copying.
 /// </summary>
 internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSource
 {
@@ -20,7 +20,7 @@ internal sealed class Watched(IRecordsSource inner, bool showsFile) : IRecordsSo
 
     public long BytesRead => Interlocked.Read(ref _bytesRead);
 
-    /// <summary>Whether a thread that everybody shares has read, and may have waited for the disk.</summary>
+    /// <summary>Whether a read ran on a thread pool or event loop thread, which disk I/O must not block.</summary>
     public bool IsReadOnPool => _isReadOnPool;
 
     public int Read(int position, Span<byte> destination)

@@ -151,9 +151,9 @@ public sealed class ElectionTests
         replica.Pass(1_000);
         replica.Respond(replica.TakeSends<VoteRequest>()[0], Voted(0, granted: true));
         replica.SyncElection();
-        var asked = replica.TakeSends<VoteRequest>();
-        replica.Respond(asked[0], Voted(1, granted: false));
-        replica.Respond(asked[1], null);
+        var voteRequests = replica.TakeSends<VoteRequest>();
+        replica.Respond(voteRequests[0], Voted(1, granted: false));
+        replica.Respond(voteRequests[1], null);
         replica.Pass(replica.Settings.ElectionBackoffMaxMs);
         Assert.Equal(QuorumRole.Prospective, replica.Machine.Role);
     }
@@ -203,10 +203,10 @@ public sealed class ElectionTests
         var foreign = Vote(candidate: 2, epoch: 9);
         foreign.ClusterId = "another";
         Assert.Equal(ErrorCode.InconsistentClusterId, replica.Ask<VoteResponse>(foreign)!.ErrorCode);
-        var predecessor = Vote(candidate: 2, epoch: 9);
-        predecessor.Topics[0].Partitions[0].VoterDirectoryId = new Guid(99, 0, 0, new byte[8]);
+        var wrongDirectory = Vote(candidate: 2, epoch: 9);
+        wrongDirectory.Topics[0].Partitions[0].VoterDirectoryId = new Guid(99, 0, 0, new byte[8]);
         Assert.Equal(
-            ErrorCode.InvalidVoterKey, replica.Ask<VoteResponse>(predecessor)!.Topics[0].Partitions[0].ErrorCode);
+            ErrorCode.InvalidVoterKey, replica.Ask<VoteResponse>(wrongDirectory)!.Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(0, replica.Machine.Epoch);
     }
 

@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Quorum;
 
-/// <summary>One machine, replica 1 of a cluster, whose disk and peers the test plays.</summary>
+/// <summary>Runs one <see cref="QuorumMachine"/> as replica 1. The test simulates its disk and its peers.</summary>
 internal sealed class MachineFixture
 {
     public const string ClusterId = "cluster";
@@ -13,7 +13,7 @@ internal sealed class MachineFixture
     private ElectionState _lastWritten = ElectionState.Initial;
     private long _lastVersion;
 
-    /// <param name="voters">How many there are, ids from 1; 0 leaves replica 1 an observer that knows nobody.</param>
+    /// <param name="voters">The number of voters, with ids from 1. With 0, replica 1 is an observer.</param>
     public MachineFixture(
         int voters = 3, ElectionState? stored = null, QuorumSettings? settings = null, params byte[][] log)
     {
@@ -54,6 +54,7 @@ internal sealed class MachineFixture
         return builder.Build();
     }
 
+    /// <summary>Applies an input to the machine, and collects the results in <see cref="Outputs"/>.</summary>
     public void Do(Action<QuorumMachine> input)
     {
         input(Machine);
@@ -75,7 +76,7 @@ internal sealed class MachineFixture
         Do(machine => machine.Tick(NowMs));
     }
 
-    /// <summary>The disk has everything that it was given.</summary>
+    /// <summary>Tells the machine that its latest election state has been persisted, and returns that state.</summary>
     public ElectionState SyncElection()
     {
         Do(machine => machine.ElectionStateWritten(_lastVersion, NowMs));
@@ -84,7 +85,7 @@ internal sealed class MachineFixture
 
     public void SyncLog() => Do(machine => machine.Flushed(machine.Log.Generation, machine.Log.EndOffset, NowMs));
 
-    /// <summary>Puts a request, and gives its response; null while there is none.</summary>
+    /// <summary>Delivers a request to the machine. Returns the response, or null if it is still pending.</summary>
     public T? Ask<T>(IRequestMessage request) where T : class, IResponseMessage
     {
         var id = ++_requests;
@@ -101,7 +102,7 @@ internal sealed class MachineFixture
 
     public long LastRequestId => _requests;
 
-    /// <summary>Requests of a kind that are under way and were not taken by the test yet.</summary>
+    /// <summary>Removes and returns the machine's outgoing requests of the given type.</summary>
     public List<QuorumOutput.Send> TakeSends<T>() where T : IRequestMessage
     {
         var sends = Outputs.OfType<QuorumOutput.Send>().Where(send => send.Request is T).ToList();
@@ -209,7 +210,7 @@ internal sealed class MachineFixture
         return this;
     }
 
-    /// <summary>As <see cref="Lead"/>, and its first batch is decided with replica 2.</summary>
+    /// <summary>Calls <see cref="Lead"/>, then commits the first batch through a fetch from replica 2.</summary>
     public MachineFixture LeadAndCommit()
     {
         Lead().SyncLog();

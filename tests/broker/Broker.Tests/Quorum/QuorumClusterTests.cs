@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 
 namespace Milena.Broker.Tests.Quorum;
 
-/// <summary>Whole replicas in one process: real disks, ports on the loopback.</summary>
+/// <summary>Runs complete quorum replicas in one process, with real disks and loopback ports.</summary>
 public sealed class QuorumClusterTests : IAsyncLifetime
 {
     private readonly ITestOutputHelper _output;
@@ -86,7 +86,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         var epoch = stopped.LeadsInEpoch;
         await stopped.StopAsync();
 
-        // A new leader alone shows no handover: the others also elect one when they find the old one gone.
+        // Check for EndQuorumEpoch. A new leader would not prove a handover, because a crash also causes an election.
         QuorumNode[] others = [.. _nodes.Where(node => node != stopped)];
         foreach (var node in others)
         {
@@ -131,7 +131,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     {
         foreach (var node in _nodes)
         {
-            // A leader that nobody fetches from gives up after the fetch timeout, which is short here.
+            // Use the short default fetch timeout, after which a leader without followers resigns.
             node.Settings = new QuorumSettings();
         }
 
@@ -146,7 +146,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         }
         catch (NotControllerException)
         {
-            // It gave up already.
+            // The leader has already resigned.
             offset = leader.Log!.EndOffset;
         }
 
@@ -275,10 +275,10 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         Start(_nodes);
         var leader = await QuorumNode.LeaderAsync(_nodes);
         await leader.AppendAsync("topic");
-        var nobody = new QuorumNode(4, _root);
-        await nobody.DisposeAsync();
+        var unreachable = new QuorumNode(4, _root);
+        await unreachable.DisposeAsync();
         var response =
-            await leader.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(nobody), Wait.Timeout);
+            await leader.Log!.QueryLeaderAsync<AddRaftVoterResponse>(CreateAddVoterRequest(unreachable), Wait.Timeout);
         Assert.Equal(ErrorCode.RequestTimedOut, response.ErrorCode);
         Assert.StartsWith("Nothing responds at ", response.ErrorMessage);
     }
@@ -327,7 +327,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     {
         foreach (var node in _nodes)
         {
-            // The others stand when they have not heard of the leader for that time.
+            // The other voters start an election after this time without contact with the leader.
             node.Settings = QuorumNode.Steady with { FetchTimeoutMs = 4000 };
         }
 
@@ -352,7 +352,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_quorum_of_one_whose_log_was_cut_grows_to_three_that_begin_with_its_snapshot()
     {
-        // The pieces are small, so that the snapshot takes many of them.
+        // A small fetch size makes the snapshot transfer take many requests.
         var nodes = Enumerable.Range(4, 3)
             .Select(id => new QuorumNode(id, _root) { Settings = QuorumNode.Steady with { FetchMaxBytes = 1000 } })
             .ToArray();
@@ -384,7 +384,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
             await Task.WhenAll(nodes[1..].Select(node => node.KillAsync()));
             foreach (var node in nodes)
             {
-                // The log and the snapshot say who votes, and nothing else does.
+                // Pass no initial voters, so that the node must recover them from its log and snapshot.
                 node.Start(VoterSet.Empty);
             }
 
@@ -415,26 +415,26 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         Listeners = [new() { Name = "QUORUM", Host = "127.0.0.1", Port = (ushort)node.Port }],
     };
 
-    /// <param name="cut">The log begins behind a snapshot of all but the last topic.</param>
+    /// <param name="cut">Whether to snapshot all but the last topic, and delete the log before the snapshot.</param>
     private static async Task WriteAsQuorumOfOneAsync(string path, bool cut, params string[] topics)
     {
-        var node = new Nobody();
-        var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), node);
+        var listener = new Nobody();
+        var environment = new LogEnvironment(PhysicalDisk.Instance, TimeProvider.System, new Random(1), listener);
         Assert.True(LogDirectory.TryOpen(path, "cluster", 1, environment, out var directory, out var problem), problem);
         using (directory)
         {
             var log = LocalMetadataLog.Open(
                 directory!, environment, new MetadataLogSettings { MaxRetentionBytes = cut ? 0 : -1 });
-            log.Start(node);
+            log.Start(listener);
             foreach (var topic in topics)
             {
                 if (cut && topic == topics[^1])
                 {
-                    await node.Store.WhenAppliedAsync(log.EndOffset - 1).InTime();
-                    log.WriteSnapshot(node.Store.Current);
+                    await listener.Store.WhenAppliedAsync(log.EndOffset - 1).InTime();
+                    log.WriteSnapshot(listener.Store.Current);
                 }
 
-                log.Append(node.Epoch, [new TopicRecord { Name = topic, TopicId = Guid.NewGuid() }]);
+                log.Append(listener.Epoch, [new TopicRecord { Name = topic, TopicId = Guid.NewGuid() }]);
             }
 
             await log.DisposeAsync();
@@ -449,6 +449,7 @@ public sealed class QuorumClusterTests : IAsyncLifetime
         }
     }
 
+    /// <summary>A minimal log listener that applies commits to a store.</summary>
     private sealed class Nobody : IMetadataLogListener, IDiskErrorSink
     {
         public int Epoch { get; private set; }

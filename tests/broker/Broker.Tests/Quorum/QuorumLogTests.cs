@@ -117,18 +117,18 @@ public sealed class QuorumLogTests : IDiskErrorSink
             var settings = new MetadataLogSettings { SegmentBytes = 200 };
             var id = new SnapshotId(6, 5);
             var log = QuorumLog.Open(Directory, false, environment, settings);
-            // Of an epoch that the cluster went past, and mostly longer than the snapshot.
+            // Fill the log with records of an older epoch, beyond the snapshot's end offset.
             for (var offset = 0; offset < 10; offset++)
             {
                 log.Append(MachineFixture.Batch(offset, 3));
             }
 
             log.Flush();
-            var left = random.Next(40);
+            var operationsUntilCrash = random.Next(40);
             disk.Fault = (_, _) =>
             {
-                left--;
-                if (left < 0)
+                operationsUntilCrash--;
+                if (operationsUntilCrash < 0)
                 {
                     throw new IOException("The machine is gone.");
                 }
@@ -155,10 +155,10 @@ public sealed class QuorumLogTests : IDiskErrorSink
             }
             catch (IOException)
             {
-                // It died somewhere on the way.
+                // The simulated crash interrupted one of the steps.
             }
 
-            // The machine is gone for whatever is still to be deleted, too.
+            // The disk fault stays active, so pending deletions in Dispose may fail too.
             Assert.True(Record.Exception(log.Dispose) is null or IOException);
             disk.Fault = null;
             disk.Crash(random);

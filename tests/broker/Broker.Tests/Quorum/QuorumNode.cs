@@ -10,15 +10,13 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Quorum;
 
 /// <summary>
-/// One replica as a process would run it: a directory on the real disk, a port on the loopback, a listener that
-/// remembers.
+/// A complete quorum replica with a real directory and a loopback port. Records the commits that it applies.
 /// </summary>
 internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncDisposable
 {
     /// <summary>
-    /// A pause of the machine is no reason for an election: who leads goes on, until its process is seen to be gone or
-    /// gives up. A vote that ends without a winner is repeated after the same time, which is far below the timeout of
-    /// the tests.
+    /// Long timeouts, so that a stalled test machine causes no election. A leader stays until it resigns or its process
+    /// is detected as down. An election without a winner is repeated well within the tests' timeout.
     /// </summary>
     public static readonly QuorumSettings Steady = new()
     {
@@ -36,7 +34,7 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     {
         Id = id;
         _directory = Path.Combine(root, $"node-{id}");
-        // Its own also while it is down.
+        // The port stays reserved for this node while the node is down.
         Port = FreePorts.One();
         Transport = TcpQuorumTransport.Bind(new IPEndPoint(IPAddress.Loopback, Port), TimeProvider.System);
     }
@@ -50,22 +48,23 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     public ReplicatedMetadataLog? Log { get; private set; }
 
     /// <summary>
-    /// Names of the topics decided, in order, since the last start; those of a snapshot in the order of their names.
+    /// The topics applied since the last start, in commit order. Topics from a snapshot are ordered by name.
     /// </summary>
     public ConcurrentQueue<string> Topics { get; } = [];
 
     public ConcurrentQueue<IRequestMessage> ReceivedRequests { get; } = [];
 
-    /// <summary>What a node would keep of the decisions.</summary>
+    /// <summary>The metadata built from the committed records.</summary>
     public MetadataStore Store { get; private set; } = new();
 
-    /// <summary>How many images replaced what was there, since the last start.</summary>
+    /// <summary>The number of snapshots loaded since the last start.</summary>
     public volatile int Snapshots;
 
     public QuorumSettings Settings { get; set; } = Steady;
 
     public MetadataLogSettings LogSettings { get; init; } = new();
 
+    /// <summary>The epoch in which this node is the leader, or 0 if it is not the leader.</summary>
     public volatile int LeadsInEpoch;
 
     public Voter Voter => new(MachineFixture.KeyOf(Id), [new QuorumEndpoint("QUORUM", "127.0.0.1", (ushort)Port)]);

@@ -7,8 +7,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Quorum;
 
 /// <summary>
-/// Every file of a replica is damaged in every way: the replica has what it promised, knows what it lacks, or refuses
-/// to start.
+/// Damages each file of a replica in many ways. The replica must then still have all acknowledged data, detect what it
+/// has lost, or refuse to start.
 /// </summary>
 public sealed class QuorumRecoveryTests : IDiskErrorSink
 {
@@ -32,7 +32,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
         var losses = 0;
         foreach (var (disk, damage) in EnumerateDamagedDisks(voters: 3, hasSnapshot))
         {
-            // The second start finds the files as the first has repaired them.
+            // The second start verifies the files that the first start has repaired.
             for (var start = 0; start < 2; start++)
             {
                 using var log = Open(disk);
@@ -154,30 +154,30 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
     {
         var intact = CreateIntactDisk(voters, hasSnapshot);
         var random = new Random(voters);
-        var share = TestProfile.IsNightly ? 1 : 40;
+        var sampleOneIn = TestProfile.IsNightly ? 1 : 40;
         foreach (var path in intact.AllFiles.Order(StringComparer.Ordinal))
         {
             var bytes = intact.Content(path);
             yield return (Copy(intact, other => other != path), $"{path} deleted");
-            // Of long runs of zeros, between the checkpoint's slots and in active indexes, only the edges matter.
+            // Skip the interior of long runs of zeros, which occur between checkpoint slots and in active indexes.
             var positions = Enumerable.Range(0, bytes.Length)
                 .Where(at => bytes.AsSpan(at, Math.Min(32, bytes.Length - at)).ContainsAnyExcept((byte)0));
             foreach (var position in positions)
             {
-                foreach (var bit in Enumerable.Range(8 * position, 8).Where(_ => random.Next(share) == 0))
+                foreach (var bit in Enumerable.Range(8 * position, 8).Where(_ => random.Next(sampleOneIn) == 0))
                 {
-                    yield return (With(FlipBit(bytes, bit)), $"{path}, bit {bit} flipped");
+                    yield return (CopyWithContent(FlipBit(bytes, bit)), $"{path}, bit {bit} flipped");
                 }
 
-                if (random.Next(share) == 0 || position % BatchAt(0).Length == 0)
+                if (random.Next(sampleOneIn) == 0 || position % BatchAt(0).Length == 0)
                 {
-                    yield return (With(bytes[..position]), $"{path} cut at {position}");
-                    yield return (With([.. bytes[..position], .. new byte[bytes.Length - position]]),
+                    yield return (CopyWithContent(bytes[..position]), $"{path} cut at {position}");
+                    yield return (CopyWithContent([.. bytes[..position], .. new byte[bytes.Length - position]]),
                         $"{path} zeroed from {position}");
                 }
             }
 
-            FaultyDisk With(byte[] content)
+            FaultyDisk CopyWithContent(byte[] content)
             {
                 var disk = Copy(intact, _ => true);
                 disk.SetContent(path, content);
@@ -250,7 +250,7 @@ public sealed class QuorumRecoveryTests : IDiskErrorSink
         return disk;
     }
 
-    /// <summary>Without quorum-state, which is restored before the log is read.</summary>
+    /// <summary>Returns all file contents except quorum-state, which is repaired before the log is read.</summary>
     private static List<string> ContentOf(FaultyDisk disk) =>
     [
         .. disk.AllFiles.Where(path => Path.GetFileName(path) != QuorumStateFile.FileName).Order(StringComparer.Ordinal)

@@ -33,10 +33,10 @@ public sealed class QuorumReplicationTests
             replica.Pass(replica.Settings.FetchMaxWaitMs - 1);
             Assert.Empty(replica.TakeSends<FetchRequest>());
             replica.Pass(1);
-            var sign = Assert.Single(replica.TakeSends<FetchRequest>());
-            var asked = ((FetchRequest)sign.Request).Topics[0].Partitions[0];
-            Assert.Equal((3, 1), (asked.FetchOffset, asked.LastFetchedEpoch));
-            replica.Respond(sign, Fetched(2, 1, 3, Batch(3, 1, 2)));
+            var keepAliveFetch = Assert.Single(replica.TakeSends<FetchRequest>());
+            var requested = ((FetchRequest)keepAliveFetch.Request).Topics[0].Partitions[0];
+            Assert.Equal((3, 1), (requested.FetchOffset, requested.LastFetchedEpoch));
+            replica.Respond(keepAliveFetch, Fetched(2, 1, 3, Batch(3, 1, 2)));
             Assert.Equal(5, replica.Machine.Log.EndOffset);
         }
 

@@ -63,6 +63,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         Assert.Null(await _client.SendAsync(server, MachineFixture.Vote(2, 1), Wait.Timeout));
     }
 
+    // The cases: a huge size, a negative size, a truncated header, a Vote request without a body, and HTTP.
     [Theory]
     [InlineData(new byte[] { 0x7f, 0xff, 0xff, 0xff })]
     [InlineData(new byte[] { 0xff, 0xff, 0xff, 0xff })]
@@ -101,6 +102,8 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     {
         _server.Serve((_, _) => Task.FromResult<IResponseMessage?>(null));
         using var client = new TcpClient("127.0.0.1", _server.Port);
+
+        // Size 11, API key 18, version 99, correlation id 7, null client id, no tagged fields.
         await client.GetStream().WriteAsync(new byte[] { 0, 0, 0, 11, 0, 18, 0, 99, 0, 0, 0, 7, 0xff, 0xff, 0 });
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         var size = new byte[4];
@@ -110,6 +113,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
         Assert.Equal(new byte[] { 0, 0, 0, 7, 0, (byte)ErrorCode.UnsupportedVersion, 0, 0, 0, 10 }, frame[..10]);
     }
 
+    // The cases: Produce version 9, and Fetch version 12.
     [Theory]
     [InlineData(new byte[] { 0, 0, 0, 10, 0, 0, 0, 9, 0, 0, 0, 1, 0xff, 0xff })]
     [InlineData(new byte[] { 0, 0, 0, 10, 0, 1, 0, 12, 0, 0, 0, 1, 0xff, 0xff })]
@@ -150,7 +154,7 @@ public sealed class QuorumTransportTests : IAsyncLifetime
     private static ValueTask<Stream> Flipped(Stream stream, bool isServer, string host, CancellationToken cancel) =>
         ValueTask.FromResult<Stream>(new FlippingStream(stream));
 
-    /// <summary>Every bit the other way round: unreadable for whoever does not do the same.</summary>
+    /// <summary>Inverts every bit, so that only a peer with the same wrapper can read the data.</summary>
     private sealed class FlippingStream(Stream inner) : Stream
     {
         public override bool CanRead => true;

@@ -218,7 +218,7 @@ public sealed class SnapshotFetchTests
         return replica;
     }
 
-    /// <summary>All pieces are there, and the disk is busy with them.</summary>
+    /// <summary>Creates a follower that has received the whole snapshot, but has not finished persisting it.</summary>
     private static MachineFixture CreateFollowerWithAllPieces(params byte[][] log)
     {
         var replica = CreateFollowerWithOffer(log);

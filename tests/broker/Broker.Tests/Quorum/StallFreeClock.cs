@@ -1,7 +1,7 @@
 namespace Milena.Broker.Tests.Quorum;
 
 /// <summary>
-/// The system's clock, except that a stall of the process counts as a moment. So a stall causes no election.
+/// A clock that follows the system clock, but counts a process stall as at most 250 ms, so stalls cause no elections.
 /// </summary>
 internal sealed class StallFreeClock : TimeProvider
 {

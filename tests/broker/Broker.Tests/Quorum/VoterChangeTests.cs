@@ -21,7 +21,7 @@ public sealed class VoterChangeTests
         Assert.Equal(4, replica.Machine.Log.Voters.Count);
         Assert.Null(replica.ResponseTo<AddRaftVoterResponse>(request));
 
-        // Of four voters three have to have it.
+        // The change commits when three of the four voters have its record.
         replica.SyncLog();
         replica.Ask<FetchResponse>(Fetch(4, 1, replica.Machine.Log.EndOffset, 1));
         Assert.Null(replica.ResponseTo<AddRaftVoterResponse>(request));
@@ -52,7 +52,7 @@ public sealed class VoterChangeTests
         Assert.Equal(ErrorCode.RequestTimedOut, replica.ResponseTo<AddRaftVoterResponse>(request)!.ErrorCode);
         Assert.Equal(3, replica.Machine.Log.Voters.Count);
 
-        // And the next one may come, with the right address.
+        // A retry succeeds once the new voter is reachable.
         replica.Ask<AddRaftVoterResponse>(Add(4));
         RespondToApiVersions(replica, 4);
         Assert.Equal(4, replica.Machine.Log.Voters.Count);
@@ -198,10 +198,10 @@ public sealed class VoterChangeTests
     public static TheoryData<string, AddRaftVoterRequest, ErrorCode> WrongNewcomers()
     {
         var cases = new TheoryData<string, AddRaftVoterRequest, ErrorCode>();
-        void Case(string name, ErrorCode error, Action<AddRaftVoterRequest> spoil)
+        void Case(string name, ErrorCode error, Action<AddRaftVoterRequest> makeInvalid)
         {
             var request = Add(4);
-            spoil(request);
+            makeInvalid(request);
             cases.Add(name, request, error);
         }
 
@@ -279,7 +279,7 @@ public sealed class VoterChangeTests
             ErrorCode.NotLeaderOrFollower,
             new MachineFixture().Follow().Ask<RemoveRaftVoterResponse>(Remove(3))!.ErrorCode);
 
-    /// <summary>The leader asks the newcomer what it serves, and gets the response.</summary>
+    /// <summary>Responds to the ApiVersions request that the leader sent to the new voter.</summary>
     private static void RespondToApiVersions(MachineFixture replica, int id)
     {
         var asked = Assert.Single(replica.TakeSends<ApiVersionsRequest>());

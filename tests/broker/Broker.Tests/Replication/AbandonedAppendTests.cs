@@ -5,8 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A batch is in its leader's log and waits for the followers when that replica stops leading. Clients send a batch
-/// again, also without retries, when the code says that it was not written.
+/// A leader loses leadership while an appended batch awaits replication. The error code must not claim that the batch
+/// was not written, because clients then resend it even with retries disabled.
 /// </summary>
 public sealed class AbandonedAppendTests
 {

@@ -6,8 +6,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The threads that everything in a node runs on do not wait for its disks when partitions are made and deleted: others
-/// would take the node for gone.
+/// Creating and deleting partitions must not block thread pool threads on disk I/O. Otherwise the node stops responding,
+/// and other nodes consider it dead.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class BlockingDiskTests
@@ -42,22 +42,22 @@ public sealed class BlockingDiskTests
         Assert.Empty(_waited);
     }
 
-    /// <param name="steps">How many times its making has met broker 1's disk by then.</param>
+    /// <param name="steps">The number of disk operations for the new topic on broker 1 before it is deleted.</param>
     [Theory]
     [MemberData(nameof(Steps))]
     public async Task A_topic_that_is_deleted_while_it_is_made_leaves_nothing(int steps)
     {
         await using var cluster = TestCluster.Start();
-        var met = new Recorded<string>();
+        var accessedPaths = new Recorded<string>();
         cluster.DiskOf(1).Fault = (_, path) =>
         {
             if (path.Contains("brief"))
             {
-                met.Add(path);
+                accessedPaths.Add(path);
             }
         };
         cluster.Controller.CreateTopic("brief", Partitions, TestCluster.Ids);
-        await met.WhenCountAsync(steps);
+        await accessedPaths.WhenCountAsync(steps);
         cluster.Controller.DeleteTopic("brief");
         cluster.Controller.CreateTopic("brief", 1, TestCluster.Ids);
         await cluster.SyncedAsync(new TopicPartition("brief", 0));
@@ -83,20 +83,20 @@ public sealed class BlockingDiskTests
         await cluster.WhenAsync(
             "broker 1 leads the other topic",
             () => node.Find(slow) is { Leadership.IsLeader: true, Log.Settings.FlushMessages: 1 });
-        var flushes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var goesOn = new ManualResetEventSlim();
+        var flushStarted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var flushMayFinish = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Sync && path.Contains(slow.ToString(), StringComparison.Ordinal))
             {
-                flushes.TrySetResult();
-                goesOn.Wait(CancellationToken.None);
+                flushStarted.TrySetResult();
+                flushMayFinish.Wait(CancellationToken.None);
             }
         };
         try
         {
             await node.AppendAsync(slow, Batches.Plain(), acks: 0);
-            await flushes.Task.InTime();
+            await flushStarted.Task.InTime();
             cluster.Controller.Elect(Orders, 2);
             await cluster.WhenAsync(
                 "broker 2 leads, and fetches no more", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
@@ -106,7 +106,7 @@ public sealed class BlockingDiskTests
         }
         finally
         {
-            goesOn.Set();
+            flushMayFinish.Set();
         }
     }
 
@@ -115,7 +115,7 @@ public sealed class BlockingDiskTests
     private static IEnumerable<string?> FoldersOf(TestCluster cluster, int id) =>
         cluster.DiskOf(id).AllFiles.Select(Path.GetDirectoryName).Where(folder => folder!.Contains("brief")).Distinct();
 
-    /// <remarks>Who appends the first batch of an epoch notes where it starts, which waits for no disk.</remarks>
+    /// <remarks>Ignores the leader epoch checkpoint, which appends update without waiting for the disk.</remarks>
     private void RecordBlockingOperation(DiskOperation operation, string path)
     {
         if (operation is DiskOperation.Sync or DiskOperation.Move or DiskOperation.Delete

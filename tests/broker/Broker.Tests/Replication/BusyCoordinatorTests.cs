@@ -10,8 +10,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// What members hear while their coordinator reads its log, or cannot write to it: of some errors Java's consumers know
-/// nothing, and throw them out of poll().
+/// Tests the errors that members get while their coordinator is loading or cannot write. The exact code matters,
+/// because the Java consumer throws unexpected errors from poll().
 /// </summary>
 public sealed class BusyCoordinatorTests : IAsyncLifetime
 {
@@ -86,8 +86,8 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
     }
 
     /// <remarks>
-    /// The producer's transactions have one epoch. Without a marker to come, the offsets would stay pending, and
-    /// members that ask for stable ones wait for ever.
+    /// The producer uses the same epoch for all its transactions. If late offsets were accepted, no marker would
+    /// complete them, and consumers that fetch stable offsets would wait forever.
     /// </remarks>
     [Fact]
     public async Task Offsets_that_come_after_the_end_of_their_transaction_are_refused()
@@ -110,7 +110,7 @@ public sealed class BusyCoordinatorTests : IAsyncLifetime
             1,
             "",
             "");
-        // Once while the marker is on its way into the log, and once behind it.
+        // The late commit is rejected both while the marker is being written and afterwards.
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, await CommitAsync(first));
         Assert.Equal(ErrorCode.None, (await ending).Error);
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, await CommitAsync(first));

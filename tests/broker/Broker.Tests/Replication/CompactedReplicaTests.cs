@@ -6,8 +6,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A compacted partition whose brokers run their cleaners without a pause, and keep tombstones no longer than they
-/// must.
+/// Tests replication of a compacted partition, with cleaners that run continuously and remove tombstones at once.
 /// </summary>
 public sealed class CompactedReplicaTests
 {
@@ -19,7 +18,7 @@ public sealed class CompactedReplicaTests
     public async Task A_deleted_key_stays_deleted_on_a_broker_that_was_away_until_its_tombstone_had_gone(
         bool leaderRestarts)
     {
-        // A last fetch of broker 3 that is handled late keeps the tombstone for this long.
+        // A late fetch from broker 3 delays the tombstone's removal by the maximum lag time, so keep that short.
         await using var cluster = Start(maxLagMs: 1000);
         await cluster.AppendAsync(Orders, Batch("alice", "here"));
         await cluster.AppendAsync(Orders, Batch("bob", "here"));
@@ -91,7 +90,7 @@ public sealed class CompactedReplicaTests
         ("replica.lag.time.max.ms", $"{maxLagMs}"),
     ]);
 
-    /// <summary>Five of them fill a segment.</summary>
+    /// <summary>Creates a one-record batch, padded so that five batches fill a segment.</summary>
     internal static byte[] Batch(string key, string? value)
     {
         using var builder = new RecordBatchBuilder();

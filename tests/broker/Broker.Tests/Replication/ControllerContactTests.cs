@@ -3,7 +3,7 @@ using Milena.Replication;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a broker may conclude from how long it has heard nothing of the metadata quorum.</summary>
+/// <summary>Tests how a broker tracks its contact with the metadata quorum. Each observation takes 100 ms.</summary>
 public sealed class ControllerContactTests
 {
     private readonly FakeTimeProvider _clock = new();

@@ -8,7 +8,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A machine's clock is set while a coordinator runs. That neither shortens nor lengthens a timeout.</summary>
+/// <summary>A wall clock jump must neither shorten nor lengthen a coordinator's timeouts.</summary>
 public sealed class CoordinatorClockTests : IAsyncLifetime
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -141,7 +141,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
         return described.Groups.Single().Members.Count;
     }
 
-    /// <summary>Runs a coordinator on broker 1, until it responds: then its timers are set.</summary>
+    /// <summary>Starts a coordinator on broker 1 and waits for a response, after which its timers are set.</summary>
     private async Task RunAsync(TestCluster cluster, Func<ICoordinator> create, IRequestMessage request, short version)
     {
         var node = cluster.Nodes[1];
@@ -171,7 +171,7 @@ public sealed class CoordinatorClockTests : IAsyncLifetime
         public Task RunAsync(object call, int leaderEpoch, CancellationToken dropped) => Task.CompletedTask;
     }
 
-    /// <summary>Its timers go off when the test says so.</summary>
+    /// <summary>A clock whose timers fire only when the test triggers them, regardless of their due time.</summary>
     private sealed class AlarmClock() : SettableClock(new DateTimeOffset(2026, 1, 31, 0, 0, 0, TimeSpan.Zero))
     {
         private readonly Lock _lock = new();

@@ -26,7 +26,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     {
         await using var cluster = await TestCluster.WithUncommittedAsync();
         StartCoordinator(cluster.Nodes[1]);
-        // More than enough for it to have read two records.
+        // These round trips give the coordinator ample time to replay the two records, if it wrongly tried to.
         for (var round = 0; round < 200; round++)
         {
             Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (await RequestAsync()).Error);
@@ -92,7 +92,7 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        // It has subscribed to dead letters when it responds.
+        // Wait for a response from the actor, which proves that it has subscribed to dead letters.
         await _system.ActorOf(DeadLetterResponses.Props()).Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
         var actor = StartCoordinator(cluster.Nodes[1], leaderEpoch: 0);
         await WhenLoadedAsync();
@@ -152,8 +152,8 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Responds heartbeats, at once unless the test holds it up; loses JoinGroup, throws on LeaveGroup, and counts what
-    /// it is replayed.
+    /// A fake coordinator. Responds to heartbeats unless the test blocks it, never responds to JoinGroup, throws on
+    /// LeaveGroup, and counts replayed records.
     /// </summary>
     private sealed class Echo(CoordinatorLoadTests test) : ICoordinator
     {

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <content>Damage that takes a log's witnesses too, or follows a crash.</content>
+/// <content>Damage combined with a crash, or with the loss of the files that help to detect it.</content>
 public sealed partial class DamageRepairTests
 {
     [Fact]
@@ -61,11 +61,11 @@ public sealed partial class DamageRepairTests
         cluster.Controller.CreateTopic(Single.Topic, 1, [1]);
         var bytes = await FillAsync(cluster, Single);
         var log = cluster.Nodes[1].Find(Single)!.Log;
-        var next = (int)log.NextSegmentBase(0)!.Value;
+        var secondSegmentBase = (int)log.NextSegmentBase(0)!.Value;
         await cluster.StopAsync(1);
         var file = LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix);
         var content = cluster.DiskOf(1).Content(file);
-        RecordBatchHeader.SetLeaderEpoch(content.AsSpan((next - 1) * BatchBytes), 1 << 16);
+        RecordBatchHeader.SetLeaderEpoch(content.AsSpan((secondSegmentBase - 1) * BatchBytes), 1 << 16);
         cluster.DiskOf(1).Replace(file, content, sync: true);
         cluster.DiskOf(1).DeleteFile(Path.ChangeExtension(file, LogFiles.IndexSuffix));
         if (isReplayed)
@@ -76,8 +76,8 @@ public sealed partial class DamageRepairTests
         var node = cluster.StartNode(1);
         Assert.Equal(30, (await cluster.AppendAsync(Single, Batches.Plain(valueBytes: 300))).BaseOffset);
         Assert.Equal(
-            (next - 1L, (long)next), node.Find(Single)!.Log.Damage.Select(range => (range.From, range.To)).Single());
-        Assert.Equal(bytes[(next * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: next)[..^BatchBytes]);
+            (secondSegmentBase - 1L, (long)secondSegmentBase), node.Find(Single)!.Log.Damage.Select(range => (range.From, range.To)).Single());
+        Assert.Equal(bytes[(secondSegmentBase * BatchBytes)..], TestCluster.Bytes(node.Find(Single)!, from: secondSegmentBase)[..^BatchBytes]);
     }
 
     [Fact]
@@ -89,6 +89,8 @@ public sealed partial class DamageRepairTests
         var folder = cluster.Nodes[1].Find(Single)!.Log.Folder;
         await cluster.StopAsync(1);
         cluster.DiskOf(1).DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));
+
+        // Version 0, one entry: epoch 4 starts at offset 0. The real epoch is 0.
         cluster.DiskOf(1).Replace(Path.Combine(folder, LogFiles.LeaderEpochs), "0\n1\n4 0\n"u8, sync: true);
         var node = cluster.StartNode(1);
         await cluster.WhenAsync("the replica leads", () => node.Find(Single) is { Leadership.IsLeader: true });
@@ -123,7 +125,7 @@ public sealed partial class DamageRepairTests
         }
 
         var aborted = GetAbortedTransactions(cluster.Nodes[3].Find(Orders)!);
-        var next = log.NextSegmentBase(0)!.Value;
+        var secondSegmentBase = log.NextSegmentBase(0)!.Value;
         await StopAsync(cluster, victim: 3, Moment.AllStopped);
         var disk = cluster.DiskOf(3);
         var file = LogFiles.Path(log.Folder, 0, LogFiles.LogSuffix);
@@ -134,20 +136,20 @@ public sealed partial class DamageRepairTests
         ForgetCleanShutdown(disk);
         if (losesSnapshot)
         {
-            disk.DeleteFile(LogFiles.Path(log.Folder, next, LogFiles.SnapshotSuffix));
+            disk.DeleteFile(LogFiles.Path(log.Folder, secondSegmentBase, LogFiles.SnapshotSuffix));
         }
 
         var node = cluster.StartNode(3);
         await cluster.WhenAsync("the log is open", () => node.Find(Orders) is not null);
         if (losesSnapshot)
         {
-            // With the marker missing, any index of the later segment would be a guess.
-            Assert.Null(node.Find(Orders)!.Log.BeginRestore(next, copiesAll: false));
-            Assert.Contains(next, node.Find(Orders)!.Log.DamagedSegments);
+            // Without the marker and the producer snapshot, the later segment's index cannot be rebuilt reliably.
+            Assert.Null(node.Find(Orders)!.Log.BeginRestore(secondSegmentBase, copiesAll: false));
+            Assert.Contains(secondSegmentBase, node.Find(Orders)!.Log.DamagedSegments);
         }
         else
         {
-            Assert.Equal(aborted, node.Find(Orders)!.Log.AbortedTransactions(next, long.MaxValue));
+            Assert.Equal(aborted, node.Find(Orders)!.Log.AbortedTransactions(secondSegmentBase, long.MaxValue));
         }
 
         cluster.StartNode(1);
@@ -213,7 +215,7 @@ public sealed partial class DamageRepairTests
             cluster.LeaderOf(Orders)!.Host.Repairs.Damage, damage => damage is { IsLost: true, Range.To: 30 });
     }
 
-    /// <param name="victim">Broker 3 leads next.</param>
+    /// <param name="victim">The broker whose log is damaged. Broker 3 is always the next leader.</param>
     [Theory]
     [InlineData(3, "crash")]
     [InlineData(3, "crash, empty segment")]
@@ -332,12 +334,12 @@ public sealed partial class DamageRepairTests
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), OffsetCheckpoint.HighWatermarks));
         var node = cluster.StartNode(1);
         await cluster.WhenAsync("the log is open", () => node.Find(Single) is not null);
-        var kept = Assert.Single(
+        var savedFile = Assert.Single(
             disk.AllFiles, path => path.EndsWith(LogFiles.DamagedSuffix, StringComparison.Ordinal));
-        Assert.Equal(bytes[^BatchBytes..], disk.Content(kept)[^BatchBytes..]);
+        Assert.Equal(bytes[^BatchBytes..], disk.Content(savedFile)[^BatchBytes..]);
     }
 
-    /// <summary>What a crash leaves: committed records, of which none is known to be flushed.</summary>
+    /// <summary>Makes the next start behave as after a crash, with no records known to be flushed.</summary>
     private static void ForgetCleanShutdown(FaultyDisk disk)
     {
         disk.DeleteFile(Path.Combine(TestNode.PathOf(1), LogDirectory.CleanShutdownFile));

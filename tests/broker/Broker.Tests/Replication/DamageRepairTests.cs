@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Damaged files on one broker lose and change nothing, and the broker repairs them from the others.</summary>
+/// <summary>File damage on one broker must not lose or change records; the broker repairs it from replicas.</summary>
 public sealed partial class DamageRepairTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -15,6 +15,7 @@ public sealed partial class DamageRepairTests
         RepairSettings.Default with { Scrub = new(1 << 30, TimeSpan.FromMilliseconds(25)) };
     private static readonly RepairSettings NoScrubbing = RepairSettings.Default with { Scrub = new(0, TimeSpan.Zero) };
 
+    /// <summary>The state of the damaged broker, or of all brokers, when the damage is applied.</summary>
     private enum Moment
     {
         Running,
@@ -28,7 +29,7 @@ public sealed partial class DamageRepairTests
 
     public static TheoryData<int> FewSeeds() => [.. TestProfile.Seeds(4, 30)];
 
-    /// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
+    /// <remarks>The seed determines the steps, but not the interleaving of threads.</remarks>
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Set", "Full")]
@@ -37,7 +38,7 @@ public sealed partial class DamageRepairTests
         await using var cluster = Start(Scrubbing, seed, ("log.flush.interval.messages", "1"));
         var random = new Random(seed);
         var writer = new MixedWriter(cluster, random);
-        var done = new List<string>();
+        var history = new List<string>();
         for (var round = 0; round < 4; round++)
         {
             await writer.WriteAsync(random.Next(10, 50));
@@ -47,15 +48,15 @@ public sealed partial class DamageRepairTests
             var aborted = GetAbortedTransactions(log);
             var victim = TestCluster.Ids[random.Next(3)];
             var moment = (Moment)random.Next(5);
-            done.Add($"broker {victim}, {moment}");
+            history.Add($"broker {victim}, {moment}");
             await StopAsync(cluster, victim, moment);
-            done.AddRange(DamageRandomFiles(cluster, victim, moment, random));
+            history.AddRange(DamageRandomFiles(cluster, victim, moment, random));
             foreach (var id in TestCluster.Ids.Except(cluster.Nodes.Keys).ToList())
             {
                 cluster.StartNode(id);
             }
 
-            string Describe() => $"{string.Join("; ", done)}. {cluster.Describe(Orders)}";
+            string Describe() => $"{string.Join("; ", history)}. {cluster.Describe(Orders)}";
             var consumed = await ConsumeAsync(cluster, Orders, victim, log.Log.LogEndOffset, aborted, Describe);
             Assert.True(bytes.SequenceEqual(consumed), Describe());
             await WaitForRepairAsync(cluster, Orders, Describe);
@@ -109,7 +110,7 @@ public sealed partial class DamageRepairTests
                 .Where(path => path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
                 .ToList();
             var path = segments[random.Next(segments.Count)];
-            // Only cuts: a changed base offset that fits into a gap of compaction cannot be noticed.
+            // Only truncate files here, because a corrupt base offset inside a compaction gap cannot be detected.
             var content = cluster.DiskOf(victim).Content(path);
             cluster.DiskOf(victim).SetContent(path, content[..random.Next(content.Length)]);
             cluster.StartNode(victim);
@@ -269,14 +270,14 @@ public sealed partial class DamageRepairTests
 
         var node = cluster.StartNode(1);
         await cluster.AppendAsync(Single, Batches.Plain());
-        var since = TestCluster.Bytes(node.Find(Single)!, from: 30);
+        var newerBytes = TestCluster.Bytes(node.Find(Single)!, from: 30);
         await cluster.StopAsync(1);
         disk.Replace(file, copy, sync: true);
 
         node = cluster.StartNode(1);
         await cluster.WhenAsync(
             "the log is sound", () => node.Find(Single) is { Leadership.IsLeader: true, Log.NeedsRepair: false });
-        Assert.Equal([.. bytes, .. since], TestCluster.Bytes(node.Find(Single)!));
+        Assert.Equal([.. bytes, .. newerBytes], TestCluster.Bytes(node.Find(Single)!));
     }
 
     private static int BatchBytes => Batches.Plain(valueBytes: 300).Length;
@@ -348,14 +349,14 @@ public sealed partial class DamageRepairTests
             return ["deleted the folder"];
         }
 
-        // One or two kinds of file, each as likely as any other, and records more likely. A running broker replaces its
-        // checkpoints all the time.
+        // Pick one or two files. All kinds of file are equally likely, except that segments get extra weight. On a
+        // running broker, skip the directory's checkpoints, because the broker constantly rewrites them.
         var kinds = ListDamageableFiles(cluster, broker)
             .Where(path => moment != Moment.Running || path.Contains(Orders.ToString(), StringComparison.Ordinal))
             .GroupBy(path => Path.HasExtension(path) ? Path.GetExtension(path) : path).ToList();
         var records = kinds.Single(kind => kind.Key == LogFiles.LogSuffix);
         var chosen = Enumerable.Range(0, random.Next(1, 3)).Select(_ => PickFile()).Distinct().ToList();
-        // A transaction index is checked against the summary, so the two cannot both go unnoticed.
+        // Damage to a transaction index is detected with the summary file, so do not damage both.
         if (chosen.Exists(path => path.EndsWith(LogFiles.TransactionIndexSuffix, StringComparison.Ordinal)))
         {
             chosen.RemoveAll(path => path.EndsWith(LogFiles.Summary, StringComparison.Ordinal));
@@ -375,8 +376,8 @@ public sealed partial class DamageRepairTests
         [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
 
     /// <summary>
-    /// Reads from the start as a consumer that checks nothing and retries every error, once the preferred broker has
-    /// led.
+    /// Reads the partition from the start, like a consumer that skips CRC checks and retries every error. If a
+    /// preferred broker is given, elects that broker first.
     /// </summary>
     private static async Task<byte[]> ConsumeAsync(
         TestCluster cluster,
@@ -505,7 +506,7 @@ public sealed partial class DamageRepairTests
         private readonly bool[] _isOpen = new bool[3];
 
         /// <summary>
-        /// Recent, or a restarted broker would expire the producers, and hold their next batches back for seconds.
+        /// Must be recent. Otherwise a restarted broker expires the producers, which delays their next batches.
         /// </summary>
         private long _timestamp = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
 

@@ -7,7 +7,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// DeleteRecords in a cluster: a record that is said to be gone must not come back when another replica leads.
+/// Tests DeleteRecords in a cluster. Records reported as deleted must not reappear after a leader change.
 /// </summary>
 public sealed class DeleteRecordsTests
 {
@@ -20,6 +20,7 @@ public sealed class DeleteRecordsTests
         Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(2, node.Find(Orders)!.Log.LogStartOffset));
 
+        // Offset -1 means the high watermark.
         Assert.Equal((ErrorCode.None, 3), await DeleteAsync(cluster, below: -1));
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(3, node.Find(Orders)!.Log.LogStartOffset));
     }
@@ -60,7 +61,7 @@ public sealed class DeleteRecordsTests
         await using var cluster = await StartWithThreeRecordsAsync();
         Assert.Equal((ErrorCode.None, 2), await DeleteAsync(cluster, below: 2));
         await cluster.CrashAsync(2, losesPower: true);
-        // What it has then, it has from its own disk.
+        // Isolate broker 2, so that its log start offset can only come from its own disk.
         cluster.Network.Isolate(2, [1, 3]);
         cluster.StartNode(2);
         await cluster.WhenAsync("the replica is back", () => cluster.Nodes[2].Find(Orders) is not null);
@@ -86,7 +87,7 @@ public sealed class DeleteRecordsTests
         Assert.Equal(3, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
     }
 
-    /// <summary>Such a flush ends neither the log nor its directory.</summary>
+    /// <summary>A flush that fails for lack of descriptors takes neither the log nor its directory offline.</summary>
     [Fact]
     public async Task The_log_of_a_coordinator_keeps_its_start_when_no_file_descriptor_is_left_for_its_flush()
     {

@@ -21,7 +21,7 @@ public sealed class DirectoryCordonTests
         cluster.Controller.ConfigureBroker(1, Setting, First);
         await CreateTopicAsync(cluster, "later", 6);
         Assert.All(GetLogDirectoryPaths(node, "later", 6), path => Assert.Equal(Second, path));
-        // What lies there already goes on.
+        // Existing replicas keep working.
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         cluster.Controller.ConfigureBroker(1, Setting, "");

@@ -45,11 +45,11 @@ public sealed class DirectoryFailureTests
         await Task.WhenAll(All.Select(cluster.SyncedAsync));
         var failing = cluster.Nodes[1].Find(All[0])!.Log.Folder;
         cluster.DiskOf(1).FailIn(Path.GetDirectoryName(failing)!);
-        var stays = All.Where(
+        var unaffected = All.Where(
             partition =>
                 Path.GetDirectoryName(cluster.Nodes[1].Find(partition)!.Log.Folder) != Path.GetDirectoryName(failing))
             .ToList();
-        Assert.NotEmpty(stays);
+        Assert.NotEmpty(unaffected);
         foreach (var partition in All)
         {
             Assert.Equal(1, (await cluster.AppendAsync(partition, Batches.Plain())).BaseOffset);
@@ -58,12 +58,12 @@ public sealed class DirectoryFailureTests
         // Followers notice the failure when they write. Idle replicas go offline together with their directory.
         await cluster.WhenAsync(
             "the other replicas are in sync without broker 1",
-            () => All.Except(stays).All(partition => cluster.Controller.Find(partition).Isr is [2, 3]));
+            () => All.Except(unaffected).All(partition => cluster.Controller.Find(partition).Isr is [2, 3]));
         await cluster.WhenAsync(
             "broker 1 serves none of them",
-            () => All.Except(stays)
+            () => All.Except(unaffected)
                 .All(partition => cluster.Nodes[1].Find(partition)!.CheckLeader(-1) == ErrorCode.KafkaStorageError));
-        Assert.All(stays, partition => Assert.Contains(1, cluster.Controller.Find(partition).Isr));
+        Assert.All(unaffected, partition => Assert.Contains(1, cluster.Controller.Find(partition).Isr));
     }
 
     /// <summary>All replicas of a broker record their leader epochs in one journal.</summary>
@@ -79,8 +79,8 @@ public sealed class DirectoryFailureTests
         var node = cluster.Nodes[1];
         var healthy = all[^1];
         var healthyFolder = node.Find(healthy)!.Log.Folder;
-        // Without a descriptor the operation fails and the directory stays online, so that each replica meets the error
-        // by itself.
+        // Running out of descriptors fails the operation but keeps the directory online, so every replica hits the
+        // error separately.
         cluster.DiskOf(1).Fault = (_, path) =>
         {
             if (path.Contains(LogFiles.LeaderEpochs, StringComparison.Ordinal)

@@ -7,8 +7,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Who leads, and with which records, while some disks have less free space than <c>milena.disk.reserve.bytes</c>
-/// keeps.
+/// Tests leader changes while the free space of some disks is below <c>milena.disk.reserve.bytes</c>. Below the
+/// reserve, a leader rejects produce requests. Below half of it, a follower stops replicating.
 /// </summary>
 public sealed class DiskReserveLeadershipTests
 {
@@ -17,8 +17,8 @@ public sealed class DiskReserveLeadershipTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
     /// <summary>
-    /// Broker 1 alone has the last record when its directory is gone. The others have all before it, and only lack disk
-    /// space.
+    /// Only broker 1 has the last record when it loses its directory. The other brokers have all earlier records, and
+    /// are out of sync only because they lack disk space.
     /// </summary>
     [Fact]
     public async Task An_accepted_loss_leaves_what_replicas_without_space_hold()
@@ -36,7 +36,7 @@ public sealed class DiskReserveLeadershipTests
         cluster.Controller.Fence(1);
         cluster.DiskOf(1).DeleteFolder(directory);
         cluster.StartNode(1);
-        // An operator takes longer than a replica that says that it can lead.
+        // Wait until broker 2 reports that it can lead. In practice, that happens before an operator reacts.
         await cluster.WhenAsync(
             "broker 2 can lead", () => cluster.Controller.Image.HasOnlineReplica(cluster.Controller.Find(Orders), 2));
         cluster.Controller.ElectUncleanly(Orders);
@@ -74,8 +74,8 @@ public sealed class DiskReserveLeadershipTests
     }
 
     /// <summary>
-    /// A follower without space is in sync until the controller has removed it, and lacks what its leader has taken
-    /// meanwhile.
+    /// A follower without disk space stays in the ISR until the controller removes it. It lacks the records that the
+    /// leader accepts during that time.
     /// </summary>
     [Fact]
     public async Task The_lead_does_not_go_to_a_replica_that_lacks_acknowledged_records()
@@ -86,7 +86,7 @@ public sealed class DiskReserveLeadershipTests
         SetFreeSpace(cluster, 1, Reserve - 1);
         await cluster.WhenAsync("broker 3 leads", async () =>
         {
-            // Each refused record has the leader look again for one that can take over.
+            // Each rejected append makes the leader look for a successor again.
             await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1);
             return cluster.Controller.Find(Orders).Leader == 3;
         });

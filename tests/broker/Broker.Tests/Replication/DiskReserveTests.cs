@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Disks with less free space than <c>milena.disk.reserve.bytes</c> keeps.</summary>
+/// <summary>Tests brokers whose free disk space is below <c>milena.disk.reserve.bytes</c>.</summary>
 public sealed class DiskReserveTests
 {
     private const int Reserve = 1 << 20;
@@ -25,7 +25,7 @@ public sealed class DiskReserveTests
         Assert.Contains(DiskReserve.Setting, rejected.ErrorMessage, StringComparison.Ordinal);
         Assert.Equal(1, (await cluster.AppendAsync(Orders, Batches.Plain())).BaseOffset);
         Assert.NotEqual(1, cluster.Controller.Find(Orders).Leader);
-        // Half of the reserve is left for what it follows.
+        // As a follower, broker 1 may use half of the reserve, so it stays in sync.
         await cluster.SyncedAsync(Orders);
     }
 
@@ -35,13 +35,15 @@ public sealed class DiskReserveTests
         await using var cluster = await StartAsync();
         Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, Reserve - 1));
         Assert.Equal(ErrorCode.KafkaStorageError, (await ProduceAsync(cluster.Nodes[1])).ErrorCode);
-        // The leader hands over, and a record that it took meanwhile might be lost.
+        // Wait for the handover to finish, because a record appended during it might be lost.
         await cluster.WhenAsync("another broker leads", () => cluster.Controller.Find(Orders).Leader != 1);
         await cluster.SyncedAsync(Orders);
         Assert.Equal(ErrorCode.None, await AppendAsCoordinatorAsync(cluster.LeaderOf(Orders)!.Find(Orders)!));
         await cluster.WhenAsync(
             "a consumer gets both records",
             async () => await FetchAsync(cluster.Nodes[1]) is { ErrorCode: ErrorCode.None, HighWatermark: 2, Records.IsEmpty: false });
+
+        // The shortage ends only when the free space is well above the reserve.
         Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, Reserve + (Reserve / 8)));
         Assert.All(cluster.Nodes.Values, node => Assert.Single(node.Host.DiskSpace.Shortages));
         Array.ForEach(TestCluster.Ids, id => SetFreeSpace(cluster, id, 2 * Reserve));
@@ -64,7 +66,7 @@ public sealed class DiskReserveTests
         await cluster.SyncedAsync(Orders);
     }
 
-    /// <summary>All free space is written within a moment, and nothing tells the brokers to measure.</summary>
+    /// <summary>Quickly writes more than the free space, without triggering a measurement from the test.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
@@ -86,7 +88,7 @@ public sealed class DiskReserveTests
         Assert.InRange(cluster.DiskOf(broker).Space(TestNode.PathOf(1)).UsableBytes, Reserve / 4, Reserve);
     }
 
-    /// <summary>Broker 1 leads the last partition too, so that it goes on hearing of broker 3.</summary>
+    /// <summary>Broker 1 also leads the last partition, so it keeps receiving fetches from broker 3.</summary>
     [Fact]
     [Trait("Set", "Full")]
     public async Task Nobody_waits_for_a_follower_without_space_whose_broker_copies_other_partitions()

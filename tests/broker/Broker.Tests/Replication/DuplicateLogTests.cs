@@ -6,7 +6,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A crash just when a replica has moved leaves its log in two directories, of which the next start keeps one.
+/// A crash at the end of a move between log directories leaves the log in both. The next start keeps one copy.
 /// </summary>
 public sealed class DuplicateLogTests
 {

@@ -110,7 +110,7 @@ public sealed class DurableAckTests
     [Trait("Set", "Full")]
     public async Task No_acknowledged_record_is_lost_when_all_brokers_lose_power_under_load(int seed)
     {
-        var seen = new Observations();
+        var observations = new Observations();
         await using var cluster = TestCluster.Start(
             partitions: 3,
             seed,
@@ -134,7 +134,7 @@ public sealed class DurableAckTests
             }
 
             await appends[random.Next(appends.Count)];
-            // A node that ends finishes its queued flushes, which a power cut would not.
+            // Make syncs fail first: a stopping node completes its queued flushes, which a real power loss would not.
             Array.ForEach(TestCluster.Ids, broker => cluster.DiskOf(broker).Fault = PowerIsOff);
             await cluster.CutPowerAsync(last: TestCluster.Ids[random.Next(3)]);
             await Task.WhenAll(appends);
@@ -146,11 +146,11 @@ public sealed class DurableAckTests
         {
             await cluster.SyncedAsync(partition);
             cluster.Nodes.Values.ToList()
-                .ForEach(node => seen.CheckAcknowledged(node.Find(partition)!, $"broker {node.Id}"));
+                .ForEach(node => observations.CheckAcknowledged(node.Find(partition)!, $"broker {node.Id}"));
         }
 
-        Assert.Empty(seen.Violations);
-        Assert.NotEqual(0, seen.Acknowledged);
+        Assert.Empty(observations.Violations);
+        Assert.NotEqual(0, observations.Acknowledged);
 
         static void PowerIsOff(DiskOperation operation, string path)
         {
@@ -161,7 +161,7 @@ public sealed class DurableAckTests
         }
 
         async Task AppendAsync(TestNode leader, TopicPartition partition, long[] ids) =>
-            seen.Appended(partition, await leader.AppendAsync(partition, Observations.Batch(ids)), ids);
+            observations.Appended(partition, await leader.AppendAsync(partition, Observations.Batch(ids)), ids);
     }
 
     private static bool IsSyncOfRecords(DiskOperation operation, string path) =>
@@ -178,7 +178,7 @@ public sealed class DurableAckTests
         return cluster;
     }
 
-    /// <summary>Keeps the syncs of the partition's records from ending.</summary>
+    /// <summary>Blocks the fsyncs of the partition's segments until <see cref="Release"/> is called.</summary>
     private sealed class HeldSync : IDisposable
     {
         private readonly TaskCompletionSource _began = new(TaskCreationOptions.RunContinuationsAsynchronously);

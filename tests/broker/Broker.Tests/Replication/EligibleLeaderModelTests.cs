@@ -5,9 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The controller's decisions and the leaders' arithmetic together, by seed: four brokers that hear of the metadata
-/// late, crash with and without loss, close their logs in order, and are moved to, while the number that has to be in
-/// sync changes.
+/// A seeded simulation of the controller and the partition leaders. Four brokers receive metadata late, crash with or
+/// without data loss, shut down cleanly, and get replicas reassigned, while <c>min.insync.replicas</c> changes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class EligibleLeaderModelTests
@@ -16,7 +15,7 @@ public sealed class EligibleLeaderModelTests
 
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(150, 4000)];
 
-    /// <summary>EligibleReplicasHoldWhatIsCommitted.</summary>
+    /// <summary>Checks the invariant EligibleReplicasHoldWhatIsCommitted.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public void Whoever_is_in_sync_or_eligible_holds_everything_that_was_committed(int seed)

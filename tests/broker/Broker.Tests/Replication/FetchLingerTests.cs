@@ -3,7 +3,7 @@ using Milena.Broker.Fetching;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>When a follower's fetch that has found little is served.</summary>
+/// <summary>Tests how long a leader delays (lingers) a small response to a follower to collect more records.</summary>
 public sealed class FetchLingerTests
 {
     private const int Batch = 100;
@@ -61,17 +61,17 @@ public sealed class FetchLingerTests
     [Fact]
     public void A_producer_that_waits_for_each_acknowledgement_is_hardly_ever_held_up()
     {
-        // Its next batch comes when this one is acknowledged, so nothing more ever comes in a pause.
-        var late = Enumerable.Range(0, 10_000).Count(_ => IsLate(comesMeanwhile: 0));
+        // The producer sends its next batch only after the acknowledgement, so nothing arrives during the linger time.
+        var late = Enumerable.Range(0, 10_000).Count(_ => IsLate(bytesDuringWait: 0));
         Assert.InRange(late, 1, 100);
     }
 
     [Fact]
     public void Pauses_go_on_where_batches_come_from_all_sides()
     {
-        // One pause in four brings nothing, by chance.
+        // One wait in four collects nothing.
         Assert.All(
-            Enumerable.Range(0, 10_000), round => Assert.True(IsLate(comesMeanwhile: round % 4 == 0 ? 0 : Batch)));
+            Enumerable.Range(0, 10_000), round => Assert.True(IsLate(bytesDuringWait: round % 4 == 0 ? 0 : Batch)));
     }
 
     [Fact]
@@ -79,21 +79,21 @@ public sealed class FetchLingerTests
     {
         for (var round = 0; round < 10_000; round++)
         {
-            IsLate(comesMeanwhile: 0);
+            IsLate(bytesDuringWait: 0);
         }
 
-        var responsesUntilNext = Enumerable.Range(0, 1000).TakeWhile(_ => !IsLate(comesMeanwhile: Batch)).Count();
+        var responsesUntilNext = Enumerable.Range(0, 1000).TakeWhile(_ => !IsLate(bytesDuringWait: Batch)).Count();
         Assert.InRange(responsesUntilNext, 0, 128);
-        Assert.True(IsLate(comesMeanwhile: Batch));
+        Assert.True(IsLate(bytesDuringWait: Batch));
     }
 
-    /// <summary>A batch comes a moment after the last response.</summary>
-    private bool IsLate(int comesMeanwhile)
+    /// <summary>Simulates a batch that arrives just after a response, and returns whether it is delayed.</summary>
+    private bool IsLate(int bytesDuringWait)
     {
         _time.Advance(Pause / 8);
         var left = _gathering.Left(CreateReadResult(Batch), out _);
         _time.Advance(left);
-        _gathering.OnResponse(Batch + (left > TimeSpan.Zero ? comesMeanwhile : 0));
+        _gathering.OnResponse(Batch + (left > TimeSpan.Zero ? bytesDuringWait : 0));
         return left > TimeSpan.Zero;
     }
 

@@ -57,7 +57,7 @@ public sealed class FetchSessionEvictionTests
         return id;
     }
 
-    /// <summary>Fetches in the session.</summary>
+    /// <summary>Sends the session's next incremental fetch. Returns false if the session was evicted.</summary>
     private bool TryFetchInSession(int session) =>
         _sessions.Plan(CreateRequest(session, ++_epochs[session]), usesTopicIds: true).Error == Model.ErrorCode.None;
 

@@ -9,7 +9,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// What consumers get under a quota, and what their waiting fetches read. The clock moves only when a test moves it.
+/// Tests fetch sizes under a consumer quota, and the disk reads of waiting fetches. Uses a fake clock.
 /// </summary>
 public sealed class FetchSizingTests
 {
@@ -104,7 +104,7 @@ public sealed class FetchSizingTests
         using var response = await fetch;
         Assert.Equal(
             Appends * batch.Length, response.Responses[0].Partitions.Sum(partition => partition.Records.Length));
-        // A measurement that meets an uncommitted batch reads the new headers, but none twice.
+        // Checking the available bytes may read the headers of new batches, but must not read any header twice.
         Assert.InRange(reads, 1, Appends + (10 * Partitions));
     }
 

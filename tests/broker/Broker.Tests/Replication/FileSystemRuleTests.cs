@@ -10,6 +10,7 @@ public sealed class FileSystemRuleTests
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
     private static readonly string Data = TestNode.PathOf(1);
 
+    /// <summary>Names that differ only in case, are reserved on Windows, or have the maximum length.</summary>
     private static readonly string[] Names =
         [
             "orders", "ORDERS", "Orders", "con", "nul.events", "NUL.events", "com1.x", "end.", "1", new('a', 249),

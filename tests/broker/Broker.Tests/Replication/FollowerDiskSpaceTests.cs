@@ -6,7 +6,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// What makes space on a follower's disk that has less than half of <c>milena.disk.reserve.bytes</c>.
+/// Tests how a follower frees disk space when less than half of <c>milena.disk.reserve.bytes</c> is left.
 /// </summary>
 public sealed class FollowerDiskSpaceTests
 {
@@ -14,7 +14,7 @@ public sealed class FollowerDiskSpaceTests
 
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
 
-    /// <summary>Followers of tiered topics delete nothing else.</summary>
+    /// <summary>For tiered topics, this is the only way in which a follower deletes records.</summary>
     [Fact]
     [Trait("Set", "Full")]
     public async Task It_deletes_what_its_leader_has_deleted_though_it_copies_nothing()
@@ -39,7 +39,7 @@ public sealed class FollowerDiskSpaceTests
             () => cluster.Describe(Orders));
     }
 
-    /// <summary>There are two records, and broker 3 has stopped before the second.</summary>
+    /// <summary>Starts a cluster with two records. Broker 3 runs out of space before it copies the second.</summary>
     private static async Task<TestCluster> StartWithoutSpaceAsync()
     {
         var cluster = TestCluster.Start(

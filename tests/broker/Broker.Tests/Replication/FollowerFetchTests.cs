@@ -13,7 +13,8 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a leader shows to followers, to consumers, and to those who say they are followers.</summary>
+/// <summary>Tests what a leader returns to followers, to consumers, and to clients that pose as followers.</summary>
+/// <remarks>Replica id -1 is a consumer, and -2 is a debugging consumer.</remarks>
 public sealed class FollowerFetchTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -154,10 +155,10 @@ public sealed class FollowerFetchTests
         Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await FetchBeyondLogEndAsync(leader, -1));
         clock.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal((ErrorCode.NotLeaderOrFollower, true, -1), await FetchBeyondLogEndAsync(leader, -1));
-        // A follower of an old leader truncates nothing: it knows the leader's epoch.
+        // A follower still gets OffsetOutOfRange. That is safe, because it checks the leader epoch before truncating.
         Assert.Equal((ErrorCode.OffsetOutOfRange, false, -1), await FetchBeyondLogEndAsync(leader, 2));
         Assert.Equal((ErrorCode.None, 1), await FetchAsync(leader, -1, -1, fetchOffset: 0, leaderEpoch: 0));
-        // A follower, which may have less than all that is committed, says who leads.
+        // A follower may lack committed records, so it redirects the consumer to the leader.
         Assert.Equal((ErrorCode.NotLeaderOrFollower, false, 1), await FetchBeyondLogEndAsync(cluster.Nodes[2], -1));
     }
 
@@ -168,11 +169,11 @@ public sealed class FollowerFetchTests
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
         cluster.Network.Isolate(1, [2, 3]);
-        var taken = cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
+        var pendingAppend = cluster.Nodes[1].AppendAsync(Orders, Batches.Plain());
         Assert.Equal(2, await cluster.Nodes[1].BarrierAsync(Orders));
         cluster.Controller.Fence(2);
         cluster.Controller.Fence(3);
-        Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, (await taken.InTime()).Error);
+        Assert.Equal(ErrorCode.NotEnoughReplicasAfterAppend, (await pendingAppend.InTime()).Error);
         Assert.Equal(ErrorCode.NotEnoughReplicas, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain())).Error);
         Assert.Equal(1, cluster.Nodes[1].Find(Orders)!.HighWatermark);
         Assert.Equal(ErrorCode.None, (await cluster.Nodes[1].AppendAsync(Orders, Batches.Plain(), acks: 1)).Error);
@@ -245,8 +246,8 @@ public sealed class FollowerFetchTests
         return (data.ErrorCode, CountRecords(bytes));
     }
 
-    /// <summary>A fetch from far behind the log's end.</summary>
-    /// <returns>The error, whether the connection ends, and who is named as the leader.</returns>
+    /// <summary>Fetches from an offset far beyond the log end.</summary>
+    /// <returns>The error, whether the broker closes the connection, and the leader id in the response.</returns>
     private static async Task<(ErrorCode Error, bool Closes, int Leader)> FetchBeyondLogEndAsync(
         TestNode node, int replicaId)
     {
@@ -269,7 +270,7 @@ public sealed class FollowerFetchTests
         int lastEpoch = -1,
         int maxWaitMs = 0)
     {
-        // A debugging consumer has no place in the versions that carry the broker epoch.
+        // Use version 14 for debugging consumers and followers without a broker epoch; later versions carry that epoch.
         short version = replicaId == -2 || (replicaId >= 0 && brokerEpoch == -1) ? (short)14 : (short)18;
         return (FetchResponse)await node.RequestAsync(
             ApiKey.Fetch,

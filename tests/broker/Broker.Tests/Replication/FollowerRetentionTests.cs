@@ -6,7 +6,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Each broker deletes expired records when its own time comes, and a follower often before its leader.
+/// Each broker applies retention on its own schedule, so a follower often deletes records before its leader does.
 /// </summary>
 public sealed class FollowerRetentionTests
 {
@@ -22,7 +22,8 @@ public sealed class FollowerRetentionTests
     }
 
     /// <summary>
-    /// Its leader takes it into the in-sync replicas at its first fetch, so that from then on it may be elected.
+    /// The leader adds the follower to the ISR at its first fetch. From then on the follower can be elected, so its
+    /// log end must not move back.
     /// </summary>
     [Fact]
     public async Task The_end_of_a_follower_that_comes_back_with_nothing_left_does_not_move_back()
@@ -32,7 +33,7 @@ public sealed class FollowerRetentionTests
         cluster.Controller.Fence(3);
         await ExpireAsync(cluster, 3);
         cluster.Controller.Unfence(3);
-        // It hears late that it is in sync again.
+        // Withhold metadata from broker 3, so that it does not learn that it is in the ISR again.
         cluster.Controller.Hold(3, true);
         cluster.Network.HealAll();
         await cluster.WhenAsync("broker 3 is in sync", () => cluster.Controller.Find(Orders).Isr.Length == 3);

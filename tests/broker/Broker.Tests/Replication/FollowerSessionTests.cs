@@ -10,8 +10,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A follower's fetch session at the leader: what is looked at, and what is served, when a request names next to
-/// nothing.
+/// Tests which partitions a leader returns in a follower's incremental fetch session, where requests list few or none.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class FollowerSessionTests
@@ -76,7 +75,7 @@ public sealed class FollowerSessionTests
     {
         await using var leader = await StartAsync();
         await leader.AppendAsync(First);
-        // It claims a record that this leader has none of.
+        // The follower fetches from offset 2, but the leader's log ends at offset 1.
         Assert.Contains((await leader.FetchAsync(At(0, offset: 2), At(1))).Responses[0].Partitions,
             partition => partition.DivergingEpoch.EndOffset == 1);
         Assert.Empty(
@@ -218,7 +217,7 @@ public sealed class FollowerSessionTests
         Assert.Equal((1, false), (response.PartitionIndex, response.Records.IsEmpty));
     }
 
-    /// <summary>Has the follower fetch more than is allowed, and leaves as much for it.</summary>
+    /// <summary>Appends two batches and fetches the first, which exceeds the replication quota.</summary>
     /// <returns>How long the quota stays exceeded.</returns>
     private static async Task<TimeSpan> ExceedQuotaAsync(Leader leader)
     {
@@ -243,12 +242,12 @@ public sealed class FollowerSessionTests
     private static FetchResponse.PartitionData GetSinglePartition(FetchResponse response) =>
         Assert.Single(Assert.Single(response.Responses).Partitions);
 
-    /// <param name="clock">What the leader measures time by; the system's where nothing is said.</param>
+    /// <param name="clock">The leader's clock, or null for the system clock.</param>
     private static async Task<Leader> StartAsync(TimeProvider? clock = null, bool isFollowerInSync = true)
     {
         var cluster = new TestCluster(settings: ("min.insync.replicas", isFollowerInSync ? "2" : "1"));
         cluster.Clocks[1] = clock ?? TimeProvider.System;
-        // The test is the only follower from the start: a late fetch of broker 2 would end its session.
+        // Isolate the real followers from the start, because a fetch from broker 2 would replace the test's session.
         cluster.Network.Isolate(1, [2, 3]);
         Array.ForEach(TestCluster.Ids, id => cluster.StartNode(id));
         cluster.Controller.CreateTopic(TestCluster.Topic, partitions: 2, TestCluster.Ids);
@@ -282,7 +281,7 @@ public sealed class FollowerSessionTests
 
         public (int Id, int Epoch) Session { get; set; }
 
-        /// <summary>Instead of the epoch that the follower is registered with.</summary>
+        /// <summary>If set, fetches send this broker epoch instead of the follower's registered one.</summary>
         public long? ClaimedEpoch { get; set; }
 
         public TestCluster Cluster => cluster;
@@ -314,7 +313,7 @@ public sealed class FollowerSessionTests
                 ],
                 AllowAllAuthorizer.Instance);
 
-        /// <summary>Something comes behind the fetch that waits.</summary>
+        /// <summary>Wakes the waiting fetch, as another request on its connection would.</summary>
         public void WakeUp() => _connection!.WakeUp();
 
         public Task LimitAsync(TopicPartition partition, int bytesPerSecond)

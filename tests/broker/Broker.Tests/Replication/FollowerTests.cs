@@ -177,7 +177,7 @@ public sealed class FollowerTests
         await using var cluster = TestCluster.Start();
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        // Broker 2 leads without writing; broker 1 does not hear of it, and goes on where its own epoch was.
+        // Brokers 2 and 3 lead without writing while broker 1 gets no metadata. Then broker 1 leads again.
         cluster.Controller.Hold(1, true);
         cluster.Controller.Elect(Orders, 2);
         await cluster.WhenAsync("broker 2 leads", () => cluster.Nodes[2].Find(Orders)!.Leadership.IsLeader);
@@ -215,7 +215,7 @@ public sealed class FollowerTests
         await using var cluster = TestCluster.Start(settings: ("broker.session.timeout.ms", "1500"));
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        // The controller reaches both of them.
+        // Cut only the link between leader and follower. Both still reach the controller.
         cluster.Network.Cut(1, 2);
         await cluster.AppendAsync(Orders, Batches.Plain());
         Assert.Equal([1, 3], cluster.Controller.Find(Orders).Isr.Order());
@@ -273,7 +273,7 @@ public sealed class FollowerTests
             await cluster.AppendAsync(Orders, Batches.Plain(records: 10, valueBytes: 50));
         }
 
-        // Within a batch, which the follower then gets as a whole.
+        // Offset 256 is in the middle of a batch, so the follower receives that whole batch.
         var moved = new TaskCompletionSource<(ErrorCode, long)>();
         cluster.Nodes[1].Find(Orders)!.Actor.Tell(
             new ReplicaActor.MoveLogStart(256, moved), Akka.Actor.ActorRefs.NoSender);
@@ -332,7 +332,7 @@ public sealed class FollowerTests
         await cluster.AppendAsync(Orders, Batches.Plain());
         await cluster.AppendAsync(other, Batches.Plain());
         await cluster.SyncedAsync(Orders);
-        // A record that rots in the files of both other replicas: broker 3 can get it from nowhere.
+        // Corrupt the record on both other replicas, so that broker 3 cannot copy it.
         foreach (var id in (int[])[1, 2])
         {
             cluster.DiskOf(id)
@@ -422,7 +422,7 @@ public sealed class FollowerTests
         Assert.Equal(1, replica.Log.LogEndOffset);
         Assert.Equal(2, (await DeliverBatchAsync(replica, new FetchPosition(1, 1, 0), batch)).Next!.Offset);
 
-        // Nor while it leads, whatever the epoch.
+        // A leader never appends fetched records, even those fetched in the current epoch.
         cluster.Controller.Elect(Orders, 3);
         await cluster.WhenAsync("broker 3 leads in epoch 2", () => replica.Leadership is { IsLeader: true, Epoch: 2 });
         RecordBatchHeader.SetBaseOffset(batch, 2);

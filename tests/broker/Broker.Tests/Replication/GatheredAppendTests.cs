@@ -47,7 +47,7 @@ public sealed class GatheredAppendTests
             Enumerable.Range(2, 50)
                 .Select(offset => fails ? (ErrorCode.KafkaStorageError, -1L) : (ErrorCode.None, offset)),
             (await Task.WhenAll(appends)).Select(outcome => (outcome.Error, outcome.BaseOffset)));
-        // A follower's report may lie between two appends, and ends a run.
+        // A follower's progress message between two appends splits them into separate writes.
         Assert.InRange(writes, 2, 20);
     }
 }

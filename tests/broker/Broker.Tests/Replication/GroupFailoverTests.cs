@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What the next coordinator knows of the groups, which it has from its log alone.</summary>
+/// <summary>Tests the group state that a new coordinator restores from its log after a failover.</summary>
 public sealed class GroupFailoverTests
 {
     private const string Topic = TestCluster.Topic;
@@ -65,7 +65,7 @@ public sealed class GroupFailoverTests
     [Fact]
     public async Task A_log_that_moves_to_another_directory_while_it_is_read_is_read_to_its_end()
     {
-        // Of more than one segment.
+        // Enough commits to fill more than one segment.
         const int count = 60;
         await using var cluster = TestCluster.Start(directories: 2);
         await using var groups = new TestGroups(cluster);

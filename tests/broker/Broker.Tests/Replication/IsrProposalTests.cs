@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a leader's node logs while no controller takes its changes of the in-sync replicas.</summary>
+/// <summary>Tests what a leader logs while its ISR changes cannot reach a controller.</summary>
 public sealed class IsrProposalTests
 {
     [Fact]
@@ -36,7 +36,7 @@ public sealed class IsrProposalTests
         }
     }
 
-    /// <summary>Cannot be asked for that long, and then leaves the request open.</summary>
+    /// <summary>A controller that is unavailable for the given time, and then accepts but never responds.</summary>
     private sealed class AwayFor(TimeSpan duration, TimeProvider time) : IPartitionController
     {
         private readonly long _began = time.GetTimestamp();

@@ -66,7 +66,7 @@ public sealed class LeaderOutageTests
     private async Task<TestCluster> LoseLeaderAsync()
     {
         var cluster = TestCluster.Start(clockOfFirst: _clock);
-        // The follower must not fetch too early: its pause after an error would never end.
+        // Broker 1 must not fetch before broker 2 leads, because its error backoff never ends on the fake clock.
         cluster.Controller.Hold(1, isHeld: true);
         cluster.Controller.CreateTopic(Followed.Topic, partitions: 1, replicas: [2, 3, 1]);
         await cluster.WhenAsync(

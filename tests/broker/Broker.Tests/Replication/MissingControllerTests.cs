@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a broker responds for the controller while it knows of none.</summary>
+/// <summary>Tests a broker's responses to controller requests while no controller is known.</summary>
 public sealed class MissingControllerTests
 {
     [Fact]

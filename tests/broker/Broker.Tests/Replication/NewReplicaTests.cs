@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Nothing rests on a new replica that a restart of its broker could take back.</summary>
+/// <summary>The cluster relies on a new replica only once its state would survive a broker restart.</summary>
 public sealed class NewReplicaTests
 {
     private static readonly TopicPartition Single = new("single", 0);
@@ -34,7 +34,7 @@ public sealed class NewReplicaTests
     }
 
     /// <summary>
-    /// Else the replica would start empty, as a new one, where its disk is not mounted at the next start.
+    /// Otherwise, if its disk were not mounted at the next start, the replica would be recreated empty.
     /// </summary>
     [Fact]
     public async Task A_leader_takes_no_record_before_the_controller_knows_its_directory()

@@ -6,8 +6,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A leader, its followers and a controller that responds late, wrongly or not at all, against what a high watermark
-/// promises.
+/// Checks the high watermark guarantees against a model whose controller delays, rejects or drops ISR changes.
 /// </summary>
 public sealed class PartitionLeaderModelTests
 {
@@ -56,8 +55,7 @@ public sealed class PartitionLeaderModelTests
             _nowMs += _random.Next(10);
             if (_random.Next(40) == 0)
             {
-                // Its actor was ended, and another one takes its place. What was proposed may be at the controller
-                // still.
+                // Simulate a restart of the leader's actor. Its proposal may still be pending at the controller.
                 _leader = CreateLeader(_random.Next(2) == 0 ? _committed : _adopted, _leader.Interrupt());
                 return;
             }
@@ -93,7 +91,7 @@ public sealed class PartitionLeaderModelTests
                     _leader.Adopt(_adopted, _minInSync);
                     break;
                 default:
-                    // Rightly or wrongly: what is taken for silence may be a pause of the leader's own.
+                    // Toggle at random, because a pause of the leader can make a healthy follower appear silent.
                     var follower = _random.Next(2, 4);
                     if (!_silent.Remove(follower))
                     {
@@ -127,12 +125,12 @@ public sealed class PartitionLeaderModelTests
         private void Fetch(int follower)
         {
             _leader.Fetched(follower, follower, _logEndOffsets[follower], _nowMs);
-            // The response comes, or gets lost.
+            // An advance of zero simulates a lost response.
             _logEndOffsets[follower] = Math.Min(_logEndOffsets[1], _logEndOffsets[follower] + _random.Next(5));
         }
 
         /// <summary>
-        /// What was committed is learned from the response, from the metadata later on, or from both.
+        /// Commits or rejects the proposal. The leader learns of a commit from the response, the metadata, or both.
         /// </summary>
         private void DecideProposal()
         {

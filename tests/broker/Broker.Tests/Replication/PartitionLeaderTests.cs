@@ -97,7 +97,7 @@ public sealed class PartitionLeaderTests
         Assert.Equal(20, leader.Appended(20));
     }
 
-    /// <summary>Its broker is not silent: it copies other partitions, and none of this one for want of space.</summary>
+    /// <summary>Models a broker that still fetches other partitions but has no disk space for this one.</summary>
     [Theory]
     [InlineData(1, 20)]
     [InlineData(2, 10)]
@@ -395,8 +395,8 @@ public sealed class PartitionLeaderTests
     }
 
     /// <summary>
-    /// It gets all that is there each time, and one more append is always handled between the reading of the log and
-    /// the news of the fetch.
+    /// Each fetch reads to the log end, but the leader always handles another append before it is notified of
+    /// the fetch.
     /// </summary>
     [Fact]
     public void A_follower_that_got_all_there_was_stays_in_sync_though_appends_wait_in_the_mailbox()
@@ -432,7 +432,7 @@ public sealed class PartitionLeaderTests
         proposal.LeaderEpoch);
 }
 
-/// <summary>What the committed metadata says, made up.</summary>
+/// <summary>Creates broker and partition registrations for tests.</summary>
 internal static class Registrations
 {
     public static BrokerRegistration Broker(int id, long epoch) => new(

@@ -8,7 +8,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A broker between the moment in which the metadata names it as a leader and the one in which its replica leads.
+/// Tests a broker that the metadata already names as leader, but whose replica has not started yet.
 /// </summary>
 public sealed class PendingLeaderTests
 {
@@ -45,7 +45,7 @@ public sealed class PendingLeaderTests
         var clock = new FakeTimeProvider();
         await using var cluster = Start(_ => { });
         cluster.Controller.CreateTopic("elsewhere", partitions: 1, replicas: [2]);
-        // To this broker 2 its replicas are those of broker 1, which has none of that topic.
+        // The handler acts as broker 2 but uses the replicas of broker 1, which does not host the topic.
         var handler = new ProduceHandler(cluster.Nodes[1].Context with { BrokerId = 2, Time = clock });
         var response = handler.HandleAsync(
             TestNode.RequestOf(ApiKey.Produce, version: 12), CreateProduceRequest("elsewhere")).AsTask();
@@ -56,11 +56,10 @@ public sealed class PendingLeaderTests
     }
 
     /// <param name="beforeItLeads">
-    /// Done when broker 1 hears that it leads the topic, and before its replicas do.
+    /// Runs when broker 1 receives the metadata that makes it leader, before its replicas are updated.
     /// </param>
     /// <remarks>
-    /// By a clock that stands still: what waits for the replica does so for a second, and a busy machine may need
-    /// longer for it.
+    /// Uses a fake clock, because a busy machine may exceed the one second that requests wait for the replica.
     /// </remarks>
     private static TestCluster Start(Action<TestNode> beforeItLeads) =>
         TestCluster.Start(clockOfFirst: new FakeTimeProvider(DateTimeOffset.UtcNow), prepare: node =>

@@ -9,10 +9,9 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Brokers lose power, and with it a part of what they had not flushed, while cleaners and coordinators shorten their
-/// logs.
+/// Tests power losses, which discard some unflushed data, while cleaners and coordinators compact or prune logs.
 /// </summary>
-/// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
+/// <remarks>The seed determines the steps, but not the thread interleaving.</remarks>
 [Trait("Set", "Full")]
 public sealed class PowerCutTests
 {
@@ -99,7 +98,7 @@ public sealed class PowerCutTests
         }
     }
 
-    /// <summary>The segment is large, as on a node: no roll has it flushed.</summary>
+    /// <summary>Uses a large segment, as in production, so that no segment roll flushes the log.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public async Task A_share_group_keeps_its_state_when_all_brokers_lose_power_just_after_its_log_was_shortened(
@@ -117,7 +116,7 @@ public sealed class PowerCutTests
                 Topics = [new() { TopicId = topicId, Partitions = [new()] }],
             };
             await shares.RequestAsync<InitializeShareGroupStateResponse>(initialize, version: 0);
-            // So many records make a log worth shortening.
+            // Write enough records to trigger pruning.
             while (start <= 1010)
             {
                 var write = new WriteShareGroupStateRequest
@@ -138,7 +137,7 @@ public sealed class PowerCutTests
             await cluster.CrashAsync(id, losesPower: true);
         }
 
-        // Any of them may be the one that leads next.
+        // The seed selects the next leader.
         var last = TestCluster.Ids[seed % TestCluster.Ids.Length];
         foreach (var id in TestCluster.Ids.OrderBy(id => id == last))
         {

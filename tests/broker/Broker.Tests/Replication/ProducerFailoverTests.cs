@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Idempotent producers whose batches come while the leader changes, several of each on their way.</summary>
+/// <summary>Tests idempotent producers that have several batches in flight during a leader change.</summary>
 public sealed class ProducerFailoverTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);
@@ -31,7 +31,7 @@ public sealed class ProducerFailoverTests
         Assert.Equal(ErrorCode.NotLeaderOrFollower, await AppendAsync(cluster, sequence: 1, producer: 8));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 0, producer: 8));
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 1, producer: 8));
-        // One whose earlier batches are forgotten goes on after a while.
+        // After the grace period, a producer with no state may continue at any sequence.
         _time.Advance(SentBehind);
         Assert.Equal(ErrorCode.None, await AppendAsync(cluster, sequence: 5, producer: 9));
     }
@@ -42,7 +42,7 @@ public sealed class ProducerFailoverTests
         await using var cluster = await StartWithNewLeaderAsync();
         _time.Advance(SentBehind);
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, await AppendAsync(cluster, sequence: 2));
-        // Nor does sending it away put that off.
+        // The rejection does not start a new grace period.
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 1));
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, await AppendAsync(cluster, sequence: 3));
     }
@@ -56,7 +56,7 @@ public sealed class ProducerFailoverTests
         cluster.Controller.Fence(2);
         cluster.Controller.Fence(3);
         var replica = cluster.Nodes[1].Find(Orders)!;
-        // One that is there already tells when that is known.
+        // Probe with a duplicate batch until the leader sees the smaller ISR.
         await cluster.WhenAsync(
             "broker 1 is alone",
             async () => await AppendAsync(cluster, sequence: 0) == ErrorCode.NotEnoughReplicas,
@@ -64,7 +64,7 @@ public sealed class ProducerFailoverTests
         Assert.Equal(ErrorCode.NotEnoughReplicas, await AppendAsync(cluster, sequence: 1));
         cluster.Controller.Unfence(2);
         cluster.Controller.Unfence(3);
-        // The clock stands still, so the fetches that wait at the leader do not come again.
+        // Waiting fetches never time out on the fake clock, so trigger the ISR check directly.
         replica.Actor.Tell(ReplicaActor.CheckIsr.Instance, ActorRefs.NoSender);
         await cluster.WhenAsync(
             "others are in sync again",
@@ -79,7 +79,7 @@ public sealed class ProducerFailoverTests
         Assert.Equal(3, replica.Log.LogEndOffset);
     }
 
-    /// <summary>Broker 1 leads again, by a clock that stands still; of the producer 7 there is the batch 0.</summary>
+    /// <summary>Appends sequence 0 of producer 7, then re-elects broker 1, which uses the fake clock.</summary>
     private async Task<TestCluster> StartWithNewLeaderAsync()
     {
         var cluster = TestCluster.Start(clockOfFirst: _time);

@@ -6,12 +6,11 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Three brokers through appends, elections, cuts, late metadata, crashes and power losses of one node at a time, by
-/// seed.
+/// Runs three brokers through random appends, elections, network partitions, delayed metadata, and crashes and
+/// power losses of one node at a time.
 /// </summary>
 /// <remarks>
-/// The steps follow from the seed; how the threads interleave does not, so a seed that failed may have to be tried some
-/// times.
+/// The seed determines the steps but not the thread interleaving, so reproducing a failure may take several runs.
 /// </remarks>
 [Trait("Set", "Full")]
 public sealed class RandomizedReplicationTests
@@ -34,17 +33,16 @@ public sealed class RandomizedReplicationTests
     [Fact]
     public async Task Much_is_acknowledged_while_nodes_fail()
     {
-        // Batches are not waited for, and where the machine has too much to do few are acknowledged in time: then it
-        // takes more seeds.
+        // Appends are not awaited, so a busy machine acknowledges few in time and needs more seeds.
         const int seeds = 30;
-        const int much = 30;
+        const int threshold = 30;
         var acknowledged = 0;
-        for (var seed = 1; seed <= seeds && acknowledged <= much; seed++)
+        for (var seed = 1; seed <= seeds && acknowledged <= threshold; seed++)
         {
             acknowledged += await RunAsync(seed) - AppendedLast;
         }
 
-        Assert.True(acknowledged > much, $"only {acknowledged} batches");
+        Assert.True(acknowledged > threshold, $"only {acknowledged} batches");
     }
 
     /// <returns>How many batches were acknowledged.</returns>
@@ -132,7 +130,7 @@ public sealed class RandomizedReplicationTests
                     break;
             }
 
-            // Some steps come at once, most let those before them take effect.
+            // Usually pause, so that the step takes effect before the next one.
             await (_random.Next(3) == 0 ? Task.CompletedTask : Task.Delay(Blink * _random.Next(1, 6)));
             _appends.RemoveAll(append => append.IsCompletedSuccessfully);
             foreach (var testNode in Cluster.Nodes.Values)
@@ -223,7 +221,7 @@ public sealed class RandomizedReplicationTests
 
         private void Isolate(int node)
         {
-            // Two that are away at once would be more than a single node.
+            // At most one node may be unavailable at a time.
             if (_down is null && TestCluster.Ids.All(IsRunningAndUnfenced))
             {
                 RunStep($"isolate {node}", () =>

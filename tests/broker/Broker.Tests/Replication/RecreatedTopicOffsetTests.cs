@@ -4,8 +4,7 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A topic was deleted and another one made under its name. The coordinator has not heard of that yet, and still has
-/// what was committed for the first.
+/// Tests OffsetFetch for a deleted and recreated topic while the coordinator still has the old topic's offsets.
 /// </summary>
 public sealed class RecreatedTopicOffsetTests
 {
@@ -76,7 +75,7 @@ public sealed class RecreatedTopicOffsetTests
             ];
         }
 
-        var many = new OffsetFetchRequest
+        var multiGroupRequest = new OffsetFetchRequest
         {
             Groups =
             [
@@ -91,7 +90,7 @@ public sealed class RecreatedTopicOffsetTests
         };
         var response =
             await groups.RequestAsync<OffsetFetchResponse>(
-                ApiKey.OffsetFetch, many, version, response => response.Groups.Single().ErrorCode);
+                ApiKey.OffsetFetch, multiGroupRequest, version, response => response.Groups.Single().ErrorCode);
         return
         [
             .. response.Groups.Single().Topics.SelectMany(topic => topic.Partitions)

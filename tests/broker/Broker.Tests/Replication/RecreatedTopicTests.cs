@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Topics that are deleted and made again under their names, at moments when a broker is busy with something else.
+/// Tests topics that are deleted and recreated with the same name while a broker is busy.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class RecreatedTopicTests
@@ -52,14 +52,14 @@ public sealed class RecreatedTopicTests
         var node = cluster.Nodes[1];
         var deleted = cluster.Controller.Image.FindTopic(TestCluster.Topic)!.Id;
         var waiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var goesOn = new ManualResetEventSlim();
+        using var resume = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Write
                 && path.Contains(OffsetCheckpoint.LogStartOffsets, StringComparison.Ordinal))
             {
                 waiting.TrySetResult();
-                goesOn.Wait(Wait.Timeout);
+                resume.Wait(Wait.Timeout);
             }
         };
         try
@@ -71,7 +71,7 @@ public sealed class RecreatedTopicTests
         }
         finally
         {
-            goesOn.Set();
+            resume.Set();
         }
 
         await cluster.AppendAsync(Orders, Batches.Plain(3));

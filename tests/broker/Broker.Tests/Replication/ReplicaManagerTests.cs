@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>How roles are sent to replicas, and sent again.</summary>
+/// <summary>Tests role assignment to replicas, including after an actor restart.</summary>
 public sealed class ReplicaManagerTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);

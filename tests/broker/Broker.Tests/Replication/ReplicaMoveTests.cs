@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Replicas that move from one log directory of their broker to another while everything goes on.</summary>
+/// <summary>Tests moving replicas between the log directories of a running broker.</summary>
 [Trait("Set", "Full")]
 public sealed class ReplicaMoveTests
 {
@@ -64,23 +64,23 @@ public sealed class ReplicaMoveTests
             return (await reply.Task).Error;
         }
 
-        var ofEnded = replica.Log.TransactionOf(7, 0).Entry;
+        var endedTransactionEntry = replica.Log.TransactionOf(7, 0).Entry;
         Assert.Equal(
             ErrorCode.None,
-            await AppendAsync(Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, ofEnded));
+            await AppendAsync(Batches.Idempotent(7, 0, 0, transactional: true), AppendOrigin.Client, endedTransactionEntry));
         Assert.Equal(
             ErrorCode.None,
             await AppendAsync(Batches.Marker(7, 0, commit: true), AppendOrigin.Coordinator, Log.AnyTransaction));
-        var ofNext = replica.Log.TransactionOf(7, 0).Entry;
+        var nextTransactionEntry = replica.Log.TransactionOf(7, 0).Entry;
         var (_, to) = GetMoveDirectories(node);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await cluster.WhenAsync("it has moved", () => Path.GetDirectoryName(replica.Log.Folder) == to);
         Assert.Equal(
             ErrorCode.InvalidTxnState,
-            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofEnded));
+            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, endedTransactionEntry));
         Assert.Equal(
             ErrorCode.None,
-            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, ofNext));
+            await AppendAsync(Batches.Idempotent(7, 0, 1, transactional: true), AppendOrigin.Client, nextTransactionEntry));
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class ReplicaMoveTests
         var reported = 0;
         await Wait.UntilAsync(() =>
         {
-            // Each change of the topic has all its replicas tell again where they lie.
+            // Each topic change makes all its replicas report their directories again.
             cluster.Controller.Configure(TestCluster.Topic, "retention.ms", $"{1_000_000 + reported++}");
             return all.TrueForAll(
                 partition => Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == targets[partition]);
@@ -131,7 +131,7 @@ public sealed class ReplicaMoveTests
         }
 
         var targets = all.ToDictionary(partition => partition, partition => GetMoveDirectories(node, partition).To);
-        bool IsThere(TopicPartition partition) =>
+        bool HasMoved(TopicPartition partition) =>
             Path.GetDirectoryName(node.Find(partition)!.Log.Folder) == targets[partition];
         using var released = new ManualResetEventSlim();
         cluster.DiskOf(1).Fault = (operation, path) =>
@@ -146,15 +146,15 @@ public sealed class ReplicaMoveTests
         {
             Assert.All(
                 all, partition => Assert.Equal(ErrorCode.None, node.Host.MoveReplica(partition, targets[partition])));
-            await cluster.WhenAsync("the last has moved", () => IsThere(all[^1]), () => cluster.Describe(all[^1]));
-            Assert.DoesNotContain(all[..standingStill], IsThere);
+            await cluster.WhenAsync("the last has moved", () => HasMoved(all[^1]), () => cluster.Describe(all[^1]));
+            Assert.DoesNotContain(all[..standingStill], HasMoved);
         }
         finally
         {
             released.Set();
         }
 
-        await cluster.WhenAsync("all have moved", () => all.TrueForAll(IsThere));
+        await cluster.WhenAsync("all have moved", () => all.TrueForAll(HasMoved));
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed class ReplicaMoveTests
         const int bytesPerSecond = 1000;
         const int batches = 20;
         var clock = new FakeTimeProvider();
-        // A piece is as large as a segment at most.
+        // Each copied chunk is at most one segment.
         await using var cluster = TestCluster.Start(
             directories: 2, clockOfFirst: clock, settings: ("alter.log.dirs.replication.quota.window.num", "10000"));
         var batch = Batches.Plain(valueBytes: 500);
@@ -176,7 +176,7 @@ public sealed class ReplicaMoveTests
         var node = cluster.Nodes[1];
         var (_, to) = GetMoveDirectories(node);
         cluster.Controller.ConfigureBroker(1, "replica.alter.log.dirs.io.max.bytes.per.second", $"{bytesPerSecond}");
-        // An image that comes later is known to the one who moves replicas before it is to a replica.
+        // The mover gets each image before the replicas do, so it has the limit once the replica sees this change.
         cluster.Controller.Configure(TestCluster.Topic, "max.message.bytes", "4000");
         await cluster.WhenAsync("the limit is known", () => node.Find(Orders)!.Log.Settings.MaxMessageBytes == 4000);
         var began = clock.GetTimestamp();
@@ -266,7 +266,7 @@ public sealed class ReplicaMoveTests
         await cluster.SyncedAsync(Orders);
         var node = cluster.Nodes[1];
         var (from, to) = GetMoveDirectories(node);
-        // Without the controller it goes on to where it would have to promise.
+        // Without the controller, the move copies the log but cannot complete.
         cluster.Network.Cut(1, TestNetwork.Controller);
         Assert.Equal(ErrorCode.None, node.Host.MoveReplica(Orders, to));
         await WaitForCopyAsync(node);
@@ -367,8 +367,7 @@ public sealed class ReplicaMoveTests
     }
 
     /// <summary>
-    /// Crashes at any moment, in moves to and fro, of leaders and followers: what was acknowledged is there, in one
-    /// directory.
+    /// Crashes random brokers during moves. Each log must end up in one directory, with all acknowledged records.
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]

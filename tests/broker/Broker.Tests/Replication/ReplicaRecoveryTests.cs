@@ -11,7 +11,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// A replica's actor rebuilds its epoch history and its log start from its journal, and decides by them.
+/// Tests that a replica's actor recovers its epoch history and log start offset from its journal.
 /// </summary>
 public sealed class ReplicaRecoveryTests
 {
@@ -19,7 +19,7 @@ public sealed class ReplicaRecoveryTests
 
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(3, 60)];
 
-    /// <remarks>By the facts that this journal replays, the follower would cut off three committed records.</remarks>
+    /// <remarks>If the follower trusted this journal, it would truncate three committed records.</remarks>
     [Fact]
     public async Task An_actor_whose_journal_contradicts_its_files_says_so_and_keeps_its_records()
     {
@@ -50,7 +50,7 @@ public sealed class ReplicaRecoveryTests
         await system.Terminate();
     }
 
-    /// <remarks>The manager keeps a new topic with the same name waiting until it hears of that.</remarks>
+    /// <remarks>The manager delays a new topic with the same name until this event is raised.</remarks>
     [Fact]
     public async Task An_actor_whose_topic_is_deleted_before_its_first_role_announces_its_end()
     {
@@ -149,7 +149,7 @@ public sealed class ReplicaRecoveryTests
             });
             foreach (var node in cluster.Nodes.Values)
             {
-                // A follower may move its start meanwhile: compare only while the files stand still.
+                // A follower may advance its log start concurrently, so compare only if the files are unchanged.
                 var replica = await WaitForRoleAsync(node);
                 var files = ReplicaFactJournal.GetCurrentHistory(replica.Log);
                 var state = replica.History;
@@ -186,7 +186,7 @@ public sealed class ReplicaRecoveryTests
         return WaitForRoleAsync(node, replica => replica != before);
     }
 
-    /// <summary>The node's replica, when it has a role.</summary>
+    /// <summary>Waits until the node's replica has a role, and returns the replica.</summary>
     private static async Task<Replica> WaitForRoleAsync(TestNode node, Func<Replica, bool>? isExpected = null) =>
         (await Wait.WhenAsync(
             node.Host.NextChange,

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A replica whose handler throws what nobody foresaw, as a bug does.</summary>
+/// <summary>Tests a replica whose message handler throws an unexpected exception.</summary>
 public sealed class ReplicaRestartTests
 {
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);

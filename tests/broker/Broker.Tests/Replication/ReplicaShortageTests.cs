@@ -8,9 +8,9 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Three brokers whose disks meet shortages while topics are written, trimmed, moved, deleted and created.
+/// Injects resource shortages into three brokers while topics are written, trimmed, moved, deleted and created.
 /// </summary>
-/// <remarks>The steps follow from the seed; how the threads interleave does not.</remarks>
+/// <remarks>The seed determines the steps, but not the thread interleaving.</remarks>
 [Trait("Set", "Full")]
 public sealed class ReplicaShortageTests
 {
@@ -27,7 +27,7 @@ public sealed class ReplicaShortageTests
     {
         var random = new Random(seed);
         var seen = new Observations();
-        // Frequent checkpoints would meet most of the failures.
+        // More frequent checkpoints would absorb most of the injected failures.
         await using var cluster = new TestCluster(
             seed, settings: [("log.segment.bytes", "400"), ("replica.high.watermark.checkpoint.interval.ms", "300")]);
         cluster.Directories = 2;

@@ -4,7 +4,7 @@ using Milena.Replication;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>How many replicas begin at once, and in which order.</summary>
+/// <summary>Tests the concurrency limit and the order of replica starts.</summary>
 public sealed class ReplicaStartQueueTests
 {
     private const int Max = 2;

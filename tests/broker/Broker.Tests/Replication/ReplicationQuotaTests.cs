@@ -8,7 +8,7 @@ using Milena.Settings;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>How much goes within a limit, and for which replicas there is one (KIP-73).</summary>
+/// <summary>Tests replication quotas and the selection of throttled replicas (KIP-73).</summary>
 public sealed class ReplicationQuotaTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -55,8 +55,7 @@ public sealed class ReplicationQuotaTests
     }
 
     /// <summary>
-    /// Whatever was sent when: a millisecond before the end of the pause the quota is exceeded, and at its end it is
-    /// not.
+    /// The quota must be exceeded one millisecond before the pause ends, and no longer when it ends.
     /// </summary>
     [Theory]
     [InlineData(100, new[] { 500 }, 5000)]
@@ -93,7 +92,7 @@ public sealed class ReplicationQuotaTests
     [Fact]
     public void Who_sends_as_often_as_it_may_keeps_the_limit_but_for_what_is_sent_at_once()
     {
-        const int atOnce = 3_000;
+        const int burstBytes = 3_000;
         const int limit = 1_000;
         var quota = new ReplicationQuota(_time, windows: 11, window: Second) { BytesPerSecond = limit };
         var sent = 0L;
@@ -102,9 +101,9 @@ public sealed class ReplicationQuotaTests
         {
             passed += quota.Pause;
             _time.Advance(quota.Pause);
-            quota.Record(atOnce);
-            sent += atOnce;
-            Assert.InRange(sent, passed.TotalSeconds * limit, (passed.TotalSeconds * limit) + atOnce + limit);
+            quota.Record(burstBytes);
+            sent += burstBytes;
+            Assert.InRange(sent, passed.TotalSeconds * limit, (passed.TotalSeconds * limit) + burstBytes + limit);
         }
     }
 

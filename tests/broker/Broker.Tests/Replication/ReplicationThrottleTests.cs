@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Replication that is to go no faster than a limit (KIP-73).</summary>
+/// <summary>Tests throttled replication (KIP-73).</summary>
 [Trait("Set", "Full")]
 public sealed class ReplicationThrottleTests
 {
@@ -24,7 +24,7 @@ public sealed class ReplicationThrottleTests
         await cluster.WhenAsync("the quota is exceeded", () => cluster.Nodes[1].Host.LeaderThrottle.Quota.IsExceeded);
         cluster.Network.Cut(1, 3);
         cluster.Controller.Fence(3);
-        // Acknowledged by broker 2, which is not held up.
+        // Acknowledged by broker 2, which is in sync and therefore not throttled.
         await FillAsync(cluster);
         Assert.DoesNotContain(3, cluster.Controller.Find(Throttled).Isr);
         var before = GetLogEndOffset(cluster, 3, Throttled);
@@ -58,7 +58,7 @@ public sealed class ReplicationThrottleTests
     }
 
     /// <summary>
-    /// A follower that is in sync is never held up, though another broker begins to lead while the quota is exceeded.
+    /// An in-sync follower is never throttled, even if the leader changes while the quota is exceeded.
     /// </summary>
     [Fact]
     public async Task A_new_leader_is_followed_at_once_by_who_is_in_sync()
@@ -75,7 +75,7 @@ public sealed class ReplicationThrottleTests
     }
 
     /// <summary>
-    /// By a clock that only the test moves: without it nothing would ever come of what the limit holds back.
+    /// Uses a fake clock, so throttled records are replicated only as the test advances it.
     /// </summary>
     [Theory]
     [InlineData("leader", 1, 4)]
@@ -116,7 +116,7 @@ public sealed class ReplicationThrottleTests
     }
 
     /// <summary>
-    /// What was sent counts for as long as a test takes, and a response has a batch of each partition.
+    /// Starts a cluster whose quota windows outlast the test and whose fetches return one batch per partition.
     /// </summary>
     private static TestCluster Start(int partitions = 4, TimeProvider? clockOfFirst = null) => TestCluster.Start(
         partitions,

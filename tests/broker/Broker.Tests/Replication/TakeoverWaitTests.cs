@@ -11,8 +11,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// Broker 1 is elected after a power cut has taken a record without a trace. Broker 2 has the record, and is slow to
-/// start.
+/// Broker 1 is elected after silently losing a record in a power loss. Broker 2 has the record but starts slowly.
 /// </summary>
 public sealed class TakeoverWaitTests
 {
@@ -56,7 +55,7 @@ public sealed class TakeoverWaitTests
         Assert.Equal(1, peer.Requests);
     }
 
-    /// <remarks>The attempts fill a short backlog. The port is then as silent as a machine that is off.</remarks>
+    /// <remarks>The attempts fill a short backlog, after which the port behaves like an unreachable host.</remarks>
     [Theory]
     [InlineData(1000, typeof(TimeoutException))]
     [InlineData(1, typeof(IOException))]
@@ -118,7 +117,7 @@ public sealed class TakeoverWaitTests
         cluster.StartNode(1);
     }
 
-    /// <summary>Also the clock of the broker that asks: each of the first three requests takes one step.</summary>
+    /// <summary>A fake peer that is also the caller's clock. The first three requests advance it by one step.</summary>
     private sealed class StartingBroker(TimeSpan step, bool responds) : TimeProvider, IRequestDispatcher
     {
         private long _skipped;

@@ -8,7 +8,7 @@ using Milena.Tier;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>The loops that look after the partitions in the tiered storage.</summary>
+/// <summary>Tests the background loops that maintain partitions in tiered storage.</summary>
 public sealed class TierLoopTests
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
@@ -21,14 +21,14 @@ public sealed class TierLoopTests
         using var store = new WatchedTierStore(
             new FolderTierStore(folder.FullName), () => { }, Wait.Timeout, time, NullLogger.Instance);
         using var end = new CancellationTokenSource();
-        var damaged = 0;
-        var whole = 0;
+        var damagedAttempts = 0;
+        var healthyAttempts = 0;
         var tried = new TestSignal();
         var running = new TierLoop<string>(store, 2, name => name, time, NullLogger.Instance).RunAsync(
             () => ["damaged", "whole"],
             (name, _) =>
             {
-                var count = name == "whole" ? Interlocked.Increment(ref whole) : Interlocked.Increment(ref damaged);
+                var count = name == "whole" ? Interlocked.Increment(ref healthyAttempts) : Interlocked.Increment(ref damagedAttempts);
                 tried.Notify();
                 if (name != "whole")
                 {
@@ -42,11 +42,11 @@ public sealed class TierLoopTests
         var pause = TimeSpan.FromSeconds(1);
         for (var tries = 1; tries < 4; tries++)
         {
-            await tried.WhenAsync(() => Volatile.Read(ref damaged) == tries);
+            await tried.WhenAsync(() => Volatile.Read(ref damagedAttempts) == tries);
             await SomeRoundsAsync();
             time.Advance(pause - Moment);
             await SomeRoundsAsync();
-            Assert.Equal(tries, Volatile.Read(ref damaged));
+            Assert.Equal(tries, Volatile.Read(ref damagedAttempts));
             time.Advance(Moment);
             pause *= 2;
         }
@@ -57,8 +57,8 @@ public sealed class TierLoopTests
 
         Task SomeRoundsAsync()
         {
-            var before = Volatile.Read(ref whole);
-            return tried.WhenAsync(() => Volatile.Read(ref whole) > before + 2);
+            var before = Volatile.Read(ref healthyAttempts);
+            return tried.WhenAsync(() => Volatile.Read(ref healthyAttempts) > before + 2);
         }
     }
 
@@ -102,7 +102,7 @@ public sealed class TierLoopTests
         folder.Delete(recursive: true);
     }
 
-    /// <summary>Takes for ever to write an object.</summary>
+    /// <summary>A store whose writes never complete.</summary>
     private sealed class SlowStore(ITierStore store) : ITierStore
     {
         private readonly TaskCompletionSource _copying = new(TaskCreationOptions.RunContinuationsAsynchronously);

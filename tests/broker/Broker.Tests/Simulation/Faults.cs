@@ -15,7 +15,7 @@ internal sealed class Faults
     private readonly IReadOnlyList<SimulatedNode> _badDisks;
     private bool _stopped;
 
-    /// <param name="badDisks">How many nodes lose synced records again and again.</param>
+    /// <param name="badDisks">The number of nodes that repeatedly lose synced records.</param>
     public Faults(SimulatedCluster cluster, bool changesVoters, int badDisks)
     {
         _badDisks = [.. cluster.Nodes.Take(badDisks)];
@@ -122,7 +122,7 @@ internal sealed class Faults
     }
 
     /// <summary>
-    /// The node starts at once, often without the leader: its vote then decides whether a lagging voter is elected.
+    /// Damages and restarts the node, and may crash the leader so that the node's vote could elect a lagging voter.
     /// </summary>
     private void Damage(SimulatedNode node)
     {

@@ -59,7 +59,7 @@ internal sealed class OneLeaderPerEpoch : Invariant
     }
 }
 
-/// <summary>A vote is one that another replica has learned of, or a candidate's for itself when it asks.</summary>
+/// <summary>A vote counts when it is sent to a candidate, or when the candidate itself requests votes.</summary>
 internal sealed class AtMostOneVotePerEpoch : Invariant
 {
     private readonly Dictionary<(ReplicaKey Voter, int Epoch), ReplicaKey> _votes = [];
@@ -75,7 +75,7 @@ internal sealed class AtMostOneVotePerEpoch : Invariant
 
     public override void Check(SimulatedCluster cluster)
     {
-        // Checked as the votes leave.
+        // RecordVote checks each vote as it is sent.
     }
 }
 
@@ -100,7 +100,7 @@ internal sealed class MonotonicHighWatermark : Invariant
     }
 }
 
-/// <summary>What was decided once stays so: at its offset, byte for byte, in the log of every later leader.</summary>
+/// <summary>Every later leader has each committed batch, unchanged and at the same offset.</summary>
 internal sealed class CommittedDataSurvives : Invariant
 {
     private readonly HashSet<(int Node, int Epoch)> _checkedLeaders = [];
@@ -127,7 +127,7 @@ internal sealed class CommittedDataSurvives : Invariant
 }
 
 /// <summary>
-/// When a leader calls something decided, a majority of the voters has it on disks that a crash of all would leave.
+/// When a leader commits a batch, a majority of the voters have synced it to disk.
 /// </summary>
 /// <remarks>
 /// A voter that was damaged after its acknowledgement counts as long as its checkpoint remembers the batch.
@@ -207,14 +207,14 @@ internal sealed class SnapshotsHoldWhatWasDecided : Invariant
             }
 
             _newest[node.Id] = snapshot;
-            var decided = cluster.CommittedBatches.TakeWhile(batch => batch.EndOffset <= snapshot.Id.EndOffset)
+            var committed = cluster.CommittedBatches.TakeWhile(batch => batch.EndOffset <= snapshot.Id.EndOffset)
                 .ToList();
             Require(
-                decided.Count == snapshot.Batches.Count
-                    && decided.Zip(snapshot.Batches).All(pair => pair.First.SameAs(pair.Second)),
+                committed.Count == snapshot.Batches.Count
+                    && committed.Zip(snapshot.Batches).All(pair => pair.First.SameAs(pair.Second)),
                 $"{node} has a snapshot up to {snapshot.Id.EndOffset} that is not what was decided");
             var outline = new LogOutline(VoterSet.Empty);
-            decided.ForEach(batch => outline.Appended(batch.Bytes.Span));
+            committed.ForEach(batch => outline.Appended(batch.Bytes.Span));
             Require(snapshot.Voters is { } voters && voters.All.SequenceEqual(outline.Voters.All, SameVoter),
                 $"{node} has a snapshot up to {snapshot.Id.EndOffset} with the voters {snapshot.Voters}, where {outline.Voters} were decided");
         }
@@ -255,7 +255,7 @@ internal sealed class ImagesHoldWhatWasDecided : Invariant
     }
 }
 
-/// <summary>What was acknowledged to a client is decided, at the acknowledged offset.</summary>
+/// <summary>Every batch acknowledged to a client is committed at the acknowledged offset.</summary>
 internal sealed class AcknowledgedAppendsSurvive : Invariant
 {
     private int _checked;

@@ -52,14 +52,14 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
 
     private void RunSeeds(int firstSeed, Func<int, Scenario> scenario)
     {
-        var only = Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } text
+        var selectedSeed = Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } text
             ? int.Parse(text, CultureInfo.InvariantCulture)
             : (int?)null;
         var steps = 0L;
         var committed = 0L;
         var elections = 0L;
         var snapshots = 0L;
-        foreach (var seed in only is { } number ? [number] : Enumerable.Range(firstSeed, Seeds))
+        foreach (var seed in selectedSeed is { } number ? [number] : Enumerable.Range(firstSeed, Seeds))
         {
             var run = scenario(seed);
             try
@@ -79,7 +79,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
 
         output.WriteLine(
             $"{steps} steps, {committed} offsets decided, {elections} epochs, {snapshots} logs replaced by a snapshot");
-        Assert.True(only is not null || snapshots > 0, "no replica ever needed a snapshot");
+        Assert.True(selectedSeed is not null || snapshots > 0, "no replica ever needed a snapshot");
     }
 
     private static string RerunWithTrace(Scenario scenario)
@@ -89,7 +89,7 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
         return string.Join('\n', trace.TakeLast(TraceLines).Append(violation?.Message ?? "(did not fail again)"));
     }
 
-    /// <summary>One run: faults for a while, then a healed cluster that has to decide again.</summary>
+    /// <summary>Injects faults for a fixed time, then checks that the healed cluster commits again.</summary>
     private sealed class Scenario(int seed, int voters, int observers, bool changesVoters = false, int badDisks = 0)
     {
         public SimulatedCluster Cluster { get; private set; } = null!;

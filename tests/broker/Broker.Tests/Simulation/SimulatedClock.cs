@@ -1,7 +1,7 @@
 namespace Milena.Broker.Tests.Simulation;
 
 /// <summary>
-/// Virtual time: events run in order of their time, those of one moment in the order in which they were scheduled.
+/// A virtual clock that runs events in time order, and simultaneous events in the order they were scheduled.
 /// </summary>
 internal sealed class SimulatedClock
 {

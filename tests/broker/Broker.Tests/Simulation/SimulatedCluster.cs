@@ -5,7 +5,7 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Simulation;
 
 /// <summary>
-/// A whole quorum on one seed: clock, network, disks, a client that appends through whoever leads, and the invariants.
+/// A deterministic quorum simulation with a clock, a network, disks, an appending client and invariant checks.
 /// </summary>
 internal sealed class SimulatedCluster
 {
@@ -67,10 +67,10 @@ internal sealed class SimulatedCluster
 
     public IReadOnlyList<QuorumPeer> Bootstrap { get; }
 
-    /// <summary>Everything that any replica has called decided, in order.</summary>
+    /// <summary>All batches that any replica has reported as committed, in order.</summary>
     public List<Batch> CommittedBatches { get; } = [];
 
-    /// <summary>The epoch of the replica that called the last of it decided, and that replica.</summary>
+    /// <summary>The epoch in which <see cref="CommittedBy"/> reported the last committed batch.</summary>
     public int CommittedInEpoch { get; private set; }
 
     public SimulatedNode? CommittedBy { get; private set; }
@@ -108,7 +108,7 @@ internal sealed class SimulatedCluster
 
     public void Trace(string what) => _trace?.Add($"{Clock.NowMs,6} ms  {what}");
 
-    /// <summary>A candidate that asks for votes has voted for itself.</summary>
+    /// <summary>Records a candidate's vote for itself when it sends a vote request.</summary>
     public void Observe(SimulatedNode node, QuorumOutput.Send send)
     {
         if (send.Request is VoteRequest { Topics: [{ Partitions: [{ PreVote: false } asked] }] })
@@ -223,7 +223,7 @@ internal sealed class SimulatedCluster
     private void CompleteRequest(
         SimulatedNode from, int incarnation, QuorumOutput.Send send, IResponseMessage? response)
     {
-        // A request ends once: with its first response, or without one.
+        // A request completes only once, with its first response or its timeout.
         if (_pending.Remove((from.Id, incarnation, send.Token))
             && from.Incarnation == incarnation
             && from.Machine is not null)

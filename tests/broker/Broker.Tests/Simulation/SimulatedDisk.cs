@@ -40,7 +40,7 @@ internal sealed class Batch
 }
 
 /// <summary>
-/// What a node has written, and what of it a crash leaves: the log, the snapshots, and the election state.
+/// Simulates a node's log, snapshots and election state, and tracks which writes survive a crash.
 /// </summary>
 /// <remarks><see cref="Log"/> includes the snapshot's batches, so that an index means the same in every log.</remarks>
 internal sealed class SimulatedDisk
@@ -54,7 +54,7 @@ internal sealed class SimulatedDisk
 
     public List<Batch> Log { get; private set; } = [];
 
-    /// <summary>Below it, there is only a snapshot.</summary>
+    /// <summary>The log start offset. Earlier records are available only in a snapshot.</summary>
     public long StartOffset { get; private set; }
 
     /// <summary>The durable snapshots, oldest first.</summary>
@@ -67,7 +67,7 @@ internal sealed class SimulatedDisk
 
     public ElectionState DurableElection { get; private set; } = ElectionState.Initial;
 
-    /// <summary>The checkpoint: what the log held at its last reported sync. Damage to the log leaves it.</summary>
+    /// <summary>The checkpointed extent of the log at its last reported sync. It survives damage to the log.</summary>
     public LogExtent? Extent { get; set; }
 
     public int Generation { get; private set; }
@@ -86,7 +86,7 @@ internal sealed class SimulatedDisk
     public SimulatedSnapshot? Find(SnapshotId id) => _snapshots.GetValueOrDefault(id);
 
     /// <summary>
-    /// The log goes on from a snapshot; until the next sync a crash may bring back the one that was there.
+    /// Replaces the log with a snapshot. Until the next sync, a crash may restore the previous log.
     /// </summary>
     public void ResetTo(SimulatedSnapshot snapshot)
     {
@@ -103,7 +103,7 @@ internal sealed class SimulatedDisk
         DeleteOlderThan(snapshot.Id);
     }
 
-    /// <summary>As a start does: a log that does not hold what the newest snapshot says gives way to it.</summary>
+    /// <summary>Simulates startup recovery: resets the log to the newest snapshot if the two disagree.</summary>
     public void Restore()
     {
         if (NewestSnapshot is { } newest
@@ -114,8 +114,8 @@ internal sealed class SimulatedDisk
     }
 
     /// <summary>
-    /// A sync that began at <paramref name="generation"/> with <paramref name="count"/> batches is over. One that a
-    /// truncation overtook counts for nothing.
+    /// Completes a sync of <paramref name="count"/> batches that began at <paramref name="generation"/>. Has no
+    /// effect if the log was truncated in the meantime.
     /// </summary>
     public void Synced(int generation, int count)
     {
@@ -142,8 +142,7 @@ internal sealed class SimulatedDisk
     }
 
     /// <summary>
-    /// Power loss: of what was not synced nothing is left, or by chance a part; a truncation that was not synced may be
-    /// undone.
+    /// Simulates a power loss, which discards some or all unsynced batches and may undo an unsynced truncation.
     /// </summary>
     public void Crash(Random random)
     {
@@ -161,9 +160,9 @@ internal sealed class SimulatedDisk
 
         _survivesTruncation = _durable.Count;
         _durableGeneration = ++Generation;
-        if (_writing is { } half && random.Next(2) == 0)
+        if (_writing is { } pendingState && random.Next(2) == 0)
         {
-            DurableElection = half;
+            DurableElection = pendingState;
         }
 
         _writing = null;

@@ -1,6 +1,6 @@
 namespace Milena.Broker.Tests.Simulation;
 
-/// <summary>Delays, drops, doubles and reorders what nodes send; a link can be cut in one direction.</summary>
+/// <summary>Delays, drops, duplicates and reorders messages. A link can be cut in one direction.</summary>
 internal sealed class SimulatedNetwork(SimulatedClock clock, Random random)
 {
     private readonly HashSet<(int From, int To)> _cut = [];

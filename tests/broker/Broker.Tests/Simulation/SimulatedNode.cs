@@ -5,7 +5,7 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Simulation;
 
 /// <summary>
-/// One replica: the machine under test, driven as the runtime drives it, on a disk that takes its time and can crash.
+/// A replica that drives the state machine as the runtime does, on a simulated disk with latency and crashes.
 /// </summary>
 internal sealed class SimulatedNode
 {
@@ -41,7 +41,7 @@ internal sealed class SimulatedNode
     /// <summary>Counts how often the image was replaced.</summary>
     public int Images { get; private set; }
 
-    /// <summary>How often the log gave way to a snapshot that the leader sent.</summary>
+    /// <summary>The number of times that a snapshot from the leader replaced the log.</summary>
     public int SnapshotsTaken { get; private set; }
 
     /// <summary>The longest that a sync takes.</summary>
@@ -97,13 +97,13 @@ internal sealed class SimulatedNode
         _cluster.Trace($"{this} is damaged, and keeps {Disk.Log.Count} batches");
     }
 
-    /// <summary>Writes down what is decided; a while later it is durable.</summary>
+    /// <summary>Writes a snapshot of the committed batches, which becomes durable after a delay.</summary>
     public void WriteSnapshot()
     {
-        var decided = Disk.Log.TakeWhile(batch => batch.EndOffset <= Machine!.HighWatermark).ToList();
-        if (decided.Count > 0 && decided[^1].EndOffset > (Disk.NewestSnapshot?.Id.EndOffset ?? 0))
+        var committed = Disk.Log.TakeWhile(batch => batch.EndOffset <= Machine!.HighWatermark).ToList();
+        if (committed.Count > 0 && committed[^1].EndOffset > (Disk.NewestSnapshot?.Id.EndOffset ?? 0))
         {
-            var snapshot = SimulatedSnapshot.Of(decided, Machine!.Log.VotersAt(decided[^1].EndOffset - 1));
+            var snapshot = SimulatedSnapshot.Of(committed, Machine!.Log.VotersAt(committed[^1].EndOffset - 1));
             Schedule(_cluster.Random.Next(DiskMs + 1), () =>
             {
                 _cluster.Trace($"{this} wrote a snapshot up to {snapshot.Id.EndOffset}");
@@ -250,7 +250,7 @@ internal sealed class SimulatedNode
         Images++;
     }
 
-    /// <summary>Durable at one moment, and known to be so at a later one: a crash may come between.</summary>
+    /// <summary>Persists the snapshot and notifies the machine later, so that a crash can occur in between.</summary>
     private void FreezeFetchedSnapshot()
     {
         var (id, bytes) = _part!.Value;

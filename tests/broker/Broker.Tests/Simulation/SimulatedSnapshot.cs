@@ -6,8 +6,7 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Simulation;
 
 /// <summary>
-/// A snapshot as bytes that travel in pieces: a control batch with the voters, then the decided batches, which are the
-/// simulated image.
+/// A serialized snapshot: a control batch with the voters, then the committed batches that form the simulated image.
 /// </summary>
 internal sealed class SimulatedSnapshot
 {
@@ -39,7 +38,7 @@ internal sealed class SimulatedSnapshot
             new SnapshotId(decided[^1].EndOffset, decided[^1].Epoch), bytes, voters, [.. decided]);
     }
 
-    /// <summary>Null for bytes that are not the whole snapshot of that name.</summary>
+    /// <summary>Returns null unless the bytes are the complete snapshot with the given ID.</summary>
     public static SimulatedSnapshot? TryParse(SnapshotId id, byte[] bytes)
     {
         if (RecordBatchHeader.TryRead(bytes, out var header) != ErrorCode.None)

@@ -36,18 +36,18 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     [Fact]
     public void The_log_with_the_largest_part_of_new_records_comes_first()
     {
-        var much = OpenLog("much");
-        var little = OpenLog("little");
-        Write(much, 10);
-        Write(little, 10);
+        var dirtier = OpenLog("much");
+        var lessDirty = OpenLog("little");
+        Write(dirtier, 10);
+        Write(lessDirty, 10);
         Assert.True(_cleaner.CleanNext());
         Assert.True(_cleaner.CleanNext());
-        Write(much, 300);
-        Write(little, 100);
+        Write(dirtier, 300);
+        Write(lessDirty, 100);
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal((310, 10), (much.CleanedOffset, little.CleanedOffset));
+        Assert.Equal((310, 10), (dirtier.CleanedOffset, lessDirty.CleanedOffset));
         Assert.True(_cleaner.CleanNext());
-        Assert.Equal(110, little.CleanedOffset);
+        Assert.Equal(110, lessDirty.CleanedOffset);
         Assert.False(_cleaner.CleanNext());
     }
 
@@ -176,14 +176,14 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
     public void Damaged_records_end_the_compaction_of_their_log_and_of_no_other()
     {
         var damaged = OpenLog("damaged");
-        var whole = OpenLog("whole");
+        var healthy = OpenLog("whole");
         Write(damaged, 300);
-        Write(whole, 100);
+        Write(healthy, 100);
         _disk.CorruptByte(LogFiles.Path(damaged.Folder, 0, LogFiles.LogSuffix), 70);
         Assert.True(_cleaner.CleanNext());
         Assert.True(_cleaner.CleanNext());
         Assert.False(_cleaner.CleanNext());
-        Assert.Equal((0, 100), (damaged.CleanedOffset, whole.CleanedOffset));
+        Assert.Equal((0, 100), (damaged.CleanedOffset, healthy.CleanedOffset));
         Assert.Null(damaged.Failure);
     }
 
@@ -298,7 +298,7 @@ public sealed class CleanerSelectionTests : IDiskErrorSink, IDisposable
             return second.IsCompleted;
         });
         Assert.InRange(_time.NowMs - TestClock.StartMs, 500, long.MaxValue);
-        // The second call's byte is paid for too.
+        // Advance past the delay for the second call's byte.
         _time.AdvanceMs(1);
         var third = Task.Run(() => throttle.Take(1_000_000_000));
         await third.InTime();

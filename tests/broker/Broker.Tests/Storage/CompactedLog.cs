@@ -5,11 +5,11 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A compacted log beside a list of all records that were ever written to it.</summary>
+/// <summary>A compacted log and, for comparison, the history of all records written to it.</summary>
 internal sealed class CompactedLog
 {
     /// <param name="Value">Null for a tombstone.</param>
-    /// <param name="IsAborted">A reader that wants committed records alone never sees it.</param>
+    /// <param name="IsAborted">Whether the record belongs to an aborted transaction.</param>
     public sealed record Written(long Offset, string Key, string? Value, bool IsAborted);
 
     private readonly Dictionary<long, (short Epoch, int Sequence)> _producers = [];
@@ -34,7 +34,7 @@ internal sealed class CompactedLog
         IReadOnlyList<(string Key, string? Value)> records, CompressionCodec codec = CompressionCodec.None) =>
         Append(new RecordBatchBuilder { Codec = codec }, records, isAborted: false);
 
-    /// <summary>One transaction of one batch, ended at once.</summary>
+    /// <summary>Appends one transactional batch and its commit or abort marker.</summary>
     public void Transact(long producerId, bool commit, params (string Key, string? Value)[] records)
     {
         var (epoch, sequence) = _producers.GetValueOrDefault(producerId);
@@ -63,7 +63,7 @@ internal sealed class CompactedLog
         return Log.Compaction.FindCleanable() is { } cleanable ? Clean(cleanable) : null;
     }
 
-    /// <returns>Null when the log has changed since it was looked at.</returns>
+    /// <returns>Null if the log has changed since the cleanable range was computed.</returns>
     public CleaningReport? Clean(in Cleanable cleanable)
     {
         var throttle = new CleanerThrottle(Fixture.Time, () => double.MaxValue, CancellationToken.None);
@@ -113,7 +113,7 @@ internal sealed class CompactedLog
         return records;
     }
 
-    /// <summary>The value of each key that has one, as a reader of the whole log finds it in the end.</summary>
+    /// <summary>Returns the latest value of each key that is not deleted.</summary>
     public static SortedDictionary<string, string> StateOf(IEnumerable<Written> records)
     {
         var state = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -132,8 +132,8 @@ internal sealed class CompactedLog
     }
 
     /// <summary>
-    /// Whatever compaction did: each record is one that was written at its offset, none comes twice, and all of them
-    /// give the state that all that were ever written give.
+    /// Asserts that each record matches the one written at its offset, that none is duplicated, and that replaying
+    /// the log produces the same state as replaying the full history.
     /// </summary>
     public void AssertHoldsWhatWasWritten()
     {

@@ -64,7 +64,7 @@ public sealed class CompactionCrashTests
             };
         }
 
-        /// <returns>False when the last pass came to its end before that many operations.</returns>
+        /// <returns>False if the last pass completed in fewer disk operations than the given number.</returns>
         public bool EndsAt(int operations, bool failsOnce = false)
         {
             for (var round = _random.Next(1, 4); round > 0; round--)
@@ -84,7 +84,7 @@ public sealed class CompactionCrashTests
                 }
 
                 left--;
-                // Once the power is gone, nothing works any more.
+                // After a power loss, all later operations fail too.
                 var fails = failsOnce ? left == 0 : left <= 0;
                 if (fails)
                 {
@@ -158,7 +158,7 @@ public sealed class CompactionCrashTests
             var synced = _log.Log.RecoveryPoint;
             _log.Log.Dispose();
             fixture.Disk.Crash(_random);
-            // What the log directory's checkpoints say may be as old as one likes.
+            // The checkpoints of the log directory may be arbitrarily stale.
             fixture.Replace(
                 fixture.Open(
                     cleanShutdown: false, recoveryPoint: _random.Next(2) * synced, cleanedOffset: _checkpoint));

@@ -8,7 +8,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// A compacted log in its directory, with its cleaner. As on a node, flushes and checkpoints come when they happen to.
+/// Tests power losses on a compacted log, with flushes, checkpoints and cleaner passes at random times.
 /// </summary>
 public sealed class CompactionPowerCutTests : IDiskErrorSink
 {
@@ -54,7 +54,7 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
                 new LogCleaner(() => [directory], () => new CleanerSettings(), _time, NullLogger.Instance);
             var log = directory.OpenLog(Users, Settings);
             history.RemoveAll(record => record.CommittedAt >= log.LogEndOffset);
-            // The coordinator aborts what has lost its marker.
+            // Abort transactions whose marker was lost, as the coordinator would.
             foreach (var open in log.DescribeProducers().Where(producer => producer.TransactionFirstOffset >= 0))
             {
                 Append(log, Batches.Marker(open.ProducerId, 0, commit: false));
@@ -154,7 +154,7 @@ public sealed class CompactionPowerCutTests : IDiskErrorSink
             offset, key, value, isTransactional ? Append(log, Batches.Marker(7, 0, commit: true)) : offset);
     }
 
-    // Sequences are not what this is about.
+    // The coordinator origin skips sequence checks, which these tests do not cover.
     private static long Append(Log log, byte[] batch)
     {
         var result = log.Append(batch, leaderEpoch: 0, AppendOrigin.Coordinator);

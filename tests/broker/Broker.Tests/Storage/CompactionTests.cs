@@ -220,7 +220,7 @@ public sealed class CompactionTests
             log.Put($"key {i}", log.NextValue());
         }
 
-        var once = log.Log.SegmentCount;
+        var initialSegmentCount = log.Log.SegmentCount;
         for (var i = 0; i < 90; i++)
         {
             log.Put($"key {i}", log.NextValue());
@@ -229,7 +229,7 @@ public sealed class CompactionTests
         log.Log.Roll();
         CleanAgain(log);
         CleanAgain(log);
-        Assert.InRange(log.Log.SegmentCount, once - 2, once + 2);
+        Assert.InRange(log.Log.SegmentCount, initialSegmentCount - 2, initialSegmentCount + 2);
         var sizes = log.Fixture.Disk.Files(LogFixture.Folder)
             .Where(file => file.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal))
             .Select(log.Fixture.Disk.FileLength);
@@ -317,21 +317,21 @@ public sealed class CompactionTests
         log.Put("b", "1");
         log.Put("b", "2");
         log.Log.OnHighWatermark(4);
-        var hasHappened = false;
+        var wasTruncated = false;
         log.Fixture.Disk.Fault = (operation, path) =>
         {
-            if (hasHappened
+            if (wasTruncated
                 || operation != DiskOperation.Write
                 || !path.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal))
             {
                 return;
             }
 
-            hasHappened = true;
+            wasTruncated = true;
             log.Log.TruncateTo(3);
         };
         Assert.Null(log.Clean());
-        Assert.True(hasHappened);
+        Assert.True(wasTruncated);
         Assert.Equal([0, 1, 2], log.Read().Select(record => record.Offset));
         Assert.DoesNotContain(
             log.Fixture.Disk.AllFiles, file => file.EndsWith(LogFiles.CleanedSuffix, StringComparison.Ordinal));

@@ -55,7 +55,7 @@ public sealed class ConcurrentReadTests
             using var slice = log.Read(offset, limit, random.Next(2000), atLeastOneBatch: true, out var info);
             if (info.Error == ErrorCode.OffsetOutOfRange)
             {
-                // Only because the log's start has passed by.
+                // This is valid only if the log start offset has passed the reader.
                 Assert.True(offset < info.LogStartOffset);
                 offset = info.LogStartOffset;
                 continue;

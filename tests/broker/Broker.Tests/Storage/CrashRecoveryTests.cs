@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// Seeded runs of everything a log's writer does, with crashes in between, against a list of batches.
+/// Runs seeded random log operations and crashes, and compares the log with a model list of batches.
 /// </summary>
 public sealed class CrashRecoveryTests
 {
@@ -25,8 +25,7 @@ public sealed class CrashRecoveryTests
         var fixture = new LogFixture();
         fixture.Append(Batches.Plain(5), leaderEpoch: 1);
         fixture.Log.Dispose();
-        // The records that an earlier leader had written were cut at 1, and others appended there: of all that only the
-        // epochs reached the disk.
+        // Simulate a truncation to offset 1 and a new append, of which only the epoch checkpoint reached the disk.
         fixture.Disk.SetContent(Path.Combine(LogFixture.Folder, LogFiles.LeaderEpochs), "0\n2\n0 0\n2 1\n"u8.ToArray());
         var log = fixture.Open(cleanShutdown: false);
         Assert.Equal(new EpochStart(1, 0), Assert.Single(log.LeaderEpochs.Starts));
@@ -94,7 +93,7 @@ public sealed class CrashRecoveryTests
         private readonly Random _random;
         private readonly List<byte[]> _model = [];
 
-        // What an unsynced truncation took away may be there again after a crash; see the class Log.
+        // Batches removed by an unsynced truncation, which may reappear after a crash. See the Log class.
         private readonly HashSet<string> _ghosts = [];
         private readonly Dictionary<long, int> _sequences = [];
         private int _firstProducer;
@@ -251,8 +250,8 @@ public sealed class CrashRecoveryTests
             Assert.True(log.LogEndOffset >= synced, $"Synced up to {synced}, but the log ends at {log.LogEndOffset}.");
             _logStart = log.LogStartOffset;
             AdoptRecoveredLog(log);
-            // Below the log's start the model cannot tell ghosts from what replaced them: producers restart under other
-            // ids.
+            // Below the log start, the model cannot tell reappeared batches from their replacements, so switch to
+            // new producer IDs.
             if (_ghosts.Count > 0)
             {
                 _firstProducer += Producers;
@@ -261,7 +260,7 @@ public sealed class CrashRecoveryTests
             RebuildProducerSequences();
         }
 
-        // What survived has to be made of batches that were appended, in their order.
+        // The recovered log must consist of batches that were appended, in order.
         private void AdoptRecoveredLog(Log log)
         {
             var survived = LogFixture.ReadAll(log, maxBytes: 1 << 20);

@@ -36,8 +36,7 @@ public sealed class DirectoryLockTests : IDiskErrorSink, IDisposable
     public void Kafka_refuses_the_directory_of_a_running_node_until_the_node_lets_it_go()
     {
         Assert.True(TryOpen(out var directory, out var problem), problem);
-        // A lock of the whole process would end with any descriptor of the file. The runtime opens one here, and closes
-        // it again.
+        // Open and close the file. Closing any descriptor would release a process-wide lock, but not this one.
         Assert.Throws<IOException>(() => File.OpenRead(LockFile));
         using (var rejected = StartJava())
         {

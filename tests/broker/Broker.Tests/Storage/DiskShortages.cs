@@ -12,7 +12,7 @@ internal enum ScarceResource
     Files,
 }
 
-/// <summary>Makes a resource of a test disk short, at any step of an operation. Thread-safe.</summary>
+/// <summary>Injects resource shortages into a test disk at any step of an operation. Thread-safe.</summary>
 internal sealed class DiskShortages
 {
     private readonly Lock _lock = new();
@@ -28,7 +28,7 @@ internal sealed class DiskShortages
 
     public int Failures { get; private set; }
 
-    /// <summary>After so many more uses of the resource, so many fail.</summary>
+    /// <summary>Allows <paramref name="afterUses"/> uses, then fails the next <paramref name="failures"/>.</summary>
     public void Begin(ScarceResource resource, int afterUses, int failures)
     {
         lock (_lock)

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Bench.Compare;
 
-/// <summary>Prepares topics and groups for a raw load, which neither looks for leaders nor retries.</summary>
+/// <summary>Prepares topics and groups for a <see cref="RawLoad"/>, which has no leader discovery or retries.</summary>
 /// <remarks>It keeps no connection and no thread that could disturb a measurement.</remarks>
 internal sealed class ClusterAdmin(MeasuredCluster cluster)
 {

@@ -13,6 +13,6 @@ internal sealed class FloorCluster(CancellationToken cancellationToken)
     protected override IReadOnlyList<LoadTarget> CreatePartitions(string topic, int partitions, bool isDurable) =>
         [.. Enumerable.Range(0, partitions).Select(partition => new LoadTarget(Ports[0], topic, partition))];
 
-    // The floor deletes its topic at the first request for another one.
+    // FloorServer holds one topic at a time, so a request for any other topic deletes the current one.
     protected override void DeleteTopic(string topic) => new LoadTarget(Ports[0], "empty", Partition: 0).ReadState();
 }

@@ -16,7 +16,7 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
 
     public string SystemName => system;
 
-    /// <summary>Where each node serves clients.</summary>
+    /// <summary>The client port of each node.</summary>
     public IReadOnlyList<int> Ports { get; } = ReservePorts(nodes);
 
     public string Bootstrap => string.Join(',', Ports.Select(FormatAddress));
@@ -33,7 +33,7 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     /// <param name="node">Counts from 0.</param>
     public string GetDataFolder(int node) => Path.Combine(Folder, $"node-{node + 1}");
 
-    /// <summary>Does what the system needs before its first start, and what does not count as start time.</summary>
+    /// <summary>Prepares the data folders before the first start. This step is excluded from the start time.</summary>
     public virtual void FormatStorage()
     {
     }
@@ -54,7 +54,7 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
         WaitUntil(() => Ports.All(ServerProcess.Listens), "all nodes listen");
     }
 
-    /// <summary>As <c>kill -9</c>. The data stays.</summary>
+    /// <summary>Kills the nodes like <c>kill -9</c>, and keeps their data.</summary>
     public void KillNodes()
     {
         _programs.ForEach(program => program.Dispose());
@@ -111,7 +111,8 @@ internal abstract class MeasuredCluster(string system, int nodes, CancellationTo
     }
 
     /// <summary>
-    /// Brokers remove the files of a deleted topic in the background, which would disturb a later round.
+    /// Waits until the brokers have removed a deleted topic's files. They do so in the background, which would disturb
+    /// the next measurement.
     /// </summary>
     /// <param name="topicPattern">A topic's name, which may contain <c>*</c>.</param>
     public void WaitForFileDeletion(string topicPattern) => WaitUntil(

@@ -29,7 +29,7 @@ internal sealed class MilenaCluster(
         var command = new ProcessStartInfo(program, arguments);
         foreach (var service in Services)
         {
-            // A variable, because a build from before that service would reject the argument.
+            // Use an environment variable: an older build without this service would reject a command-line option.
             command.Environment[$"MILENA_{service}_LISTEN"] = FormatAddress(FreePorts.One());
         }
 

@@ -16,7 +16,7 @@ internal sealed class CommitRow(string name) : ClusterRow(name)
             .Select(group => admin.PrepareCommit(topic.Name, $"{topic.Name}-{group}"))
             .ToList();
 
-        // The cluster's warm-up has no commits, so this one is longer than in other rows.
+        // The cluster's warm-up sends no commits, so this benchmark warms up for longer than the others.
         CommitFor(2 * options.Duration);
         return MeasureLoad(cluster, Units.RequestRate, () => CommitFor(options.Duration));
 

@@ -5,7 +5,7 @@ namespace Milena.Bench.Compare;
 /// <summary>Runs <c>bench compact</c>.</summary>
 internal sealed class CompactionRow(string name) : ClusterRow(name, ClusterSetup.Compacting)
 {
-    // Of 1 KiB each. The minimum fills a segment, because the active one is never compacted.
+    // Each record has 1 KiB. MinRecords fills at least one segment, because the active segment is never compacted.
     private const int Records = 2 << 20;
     private const int MinRecords = 150_000;
 

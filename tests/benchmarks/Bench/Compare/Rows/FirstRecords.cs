@@ -4,7 +4,7 @@ using Confluent.Kafka;
 namespace Milena.Bench.Compare;
 
 /// <summary>
-/// Finds out when partitions are usable, as an application would: a new producer retries until each has taken a record.
+/// Measures when partitions become writable: a new producer retries until every partition has acknowledged a record.
 /// </summary>
 internal static class FirstRecords
 {

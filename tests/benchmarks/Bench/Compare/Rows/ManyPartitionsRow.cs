@@ -7,7 +7,7 @@ namespace Milena.Bench.Compare;
 /// The time until every partition has acknowledged a record: after their creation, and after all nodes were killed.
 /// </summary>
 /// <remarks>
-/// It has its own clusters, because what other rows leave would count in the memory and in the recovery.
+/// This benchmark uses dedicated clusters, because data left by other benchmarks would add to memory and recovery time.
 /// </remarks>
 internal sealed class ManyPartitionsRow(string name) : ClusterRow(name, ClusterSetup.Dedicated)
 {

@@ -6,7 +6,7 @@ namespace Milena.Bench.Compare;
 internal sealed class ProduceRow(string name, int partitions, ProduceShape shape, bool isDurable = false)
     : ClusterRow(name)
 {
-    // With more than the page cache takes, a round would measure the disk.
+    // The data must fit in the page cache. Otherwise the benchmark would measure the disk.
     private const long MaxWarmUpBytes = 300 * Megabyte;
     private const long MaxBytes = 1500 * Megabyte;
 

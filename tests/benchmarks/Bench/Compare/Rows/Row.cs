@@ -5,7 +5,7 @@ namespace Milena.Bench.Compare;
 /// <summary>A measurement that <c>--rows</c> can select.</summary>
 internal abstract class Row(string name)
 {
-    /// <summary>In the order in which they run.</summary>
+    /// <summary>All benchmarks, in execution order.</summary>
     public static IReadOnlyList<Row> All { get; } =
     [
         new ProduceRow(

@@ -4,7 +4,7 @@ using Confluent.Kafka;
 namespace Milena.Bench.Compare;
 
 /// <summary>
-/// The time from the start of a new node until it acknowledges a record, in a topic that it creates on the way.
+/// Measures the time from launching a new node until it acknowledges a record for an auto-created topic.
 /// </summary>
 internal sealed class StartRow(string name) : ClusterRow(name, ClusterSetup.Fresh)
 {

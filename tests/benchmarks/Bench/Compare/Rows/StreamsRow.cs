@@ -13,7 +13,7 @@ internal sealed class StreamsRow(string name, string streamsRow) : Row(name)
 
     private sealed record Pass(string Library, double RecordsPerSecond, double PeakMebibytes);
 
-    // The library is compiled into bench-streams, so the baseline's is not available.
+    // Milena.Streams is compiled into bench-streams, so the baseline build's version cannot be measured.
     public override bool Supports(string system, int nodes) =>
         nodes == 1 && system is SystemNames.Kafka or SystemNames.Milena;
 

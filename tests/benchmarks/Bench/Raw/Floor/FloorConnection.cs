@@ -5,12 +5,14 @@ using Milena.Protocol;
 namespace Milena.Bench.Raw;
 
 /// <summary>
-/// A connection to the floor. It carries one <see cref="RepeatedRequest"/>, so only the first request is parsed.
+/// A connection to the <see cref="FloorServer"/>. The client repeats one <see cref="RepeatedRequest"/>, so only the
+/// first request is parsed.
 /// </summary>
 internal sealed class FloorConnection : IDisposable
 {
-    // What precedes a request's topics: no transactional id, acks and timeout; or replica, wait, two byte limits and
-    // isolation.
+    // The size of the fields before a request's topics.
+    // Produce: null transactional id, acks, timeout.
+    // Fetch: replica id, max wait, min bytes, max bytes, isolation level.
     private const int ProduceOptionBytes = (2 * sizeof(short)) + sizeof(int);
     private const int FetchOptionBytes = (4 * sizeof(int)) + sizeof(byte);
 

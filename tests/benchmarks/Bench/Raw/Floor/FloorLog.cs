@@ -5,7 +5,8 @@ using Milena.Model;
 namespace Milena.Bench.Raw;
 
 /// <summary>
-/// A partition of the floor. All its batches are alike, so an offset gives a position without an index.
+/// A partition log of the <see cref="FloorServer"/>. All batches have the same size and record count, so a file
+/// position can be computed from an offset without an index.
 /// </summary>
 internal sealed class FloorLog(string path) : IDisposable
 {

@@ -4,7 +4,8 @@ using System.Net.Sockets;
 namespace Milena.Bench.Raw;
 
 /// <summary>
-/// The least that a server can do for a <see cref="RawLoad"/>: one thread appends to files and responds.
+/// A minimal server that shows the lowest possible cost (the floor) of serving a <see cref="RawLoad"/>. One thread
+/// appends to files and responds.
 /// </summary>
 /// <remarks>
 /// It checks nothing, keeps no index, and serves one topic at a time. It runs until its process is ended.

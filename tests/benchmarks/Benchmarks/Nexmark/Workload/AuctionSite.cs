@@ -74,8 +74,8 @@ internal sealed class AuctionSite(NpgsqlDataSource server, MilenaClient client)
             return false;
         }
 
-        // The ends are read after the commits, so they include what the committed work has written. A repartition topic
-        // ends with a marker.
+        // Read the end offsets after the committed offsets, so that they include the output of all committed work.
+        // A repartition topic ends with a transaction marker, which takes one more offset.
         var committed = await client.Admin.ListGroupOffsetsAsync(group);
         return await ReachesEndsAsync(query.Topics, markers: 0)
             && await ReachesEndsAsync(

@@ -12,7 +12,7 @@ internal readonly record struct AuctionEvent(string Stream, byte[] Json);
 /// <remarks>
 /// Bids and auctions refer to recent ids, and to a few that are yet to come, so either side of a join may arrive first.
 /// One auction gets half of the bids, one person makes three quarters of them, and another opens three quarters of the
-/// auctions. These roles pass on after 100 ids.
+/// auctions. These "hot" ids change every 100 ids.
 /// </remarks>
 internal sealed class EventGenerator(int count, int eventsPerSecond)
 {
@@ -71,8 +71,8 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
             };
         }
 
-        // The fillers bring the values of a person to about 200 bytes, those of an auction to 500, and those of a bid,
-        // without its origin, to 100.
+        // The "extra" field pads a person to about 200 bytes, an auction to 500, and a bid to 100 (excluding its
+        // channel and URL).
         object Person(int id, long timeMs)
         {
             var (city, state) = Pick(Places);
@@ -101,7 +101,7 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
                 reserve = initialBid + Price(),
                 date_time = timeMs,
                 expires = timeMs + 1 + random.Next(2 * meanDurationMs),
-                seller = random.Next(4) > 0 ? Hot(persons) : Recent(persons, ActivePersons),
+                seller = random.Next(4) > 0 ? Hot(persons) : PickRecentId(persons, ActivePersons),
                 category = random.Next(10, 15),
                 extra = Text(390),
             };
@@ -110,8 +110,8 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
         object Bid(int id, long timeMs)
         {
             var (channel, url) = Pick(random.Next(2) == 0 ? popular : rare);
-            var auction = random.Next(2) > 0 ? Hot(auctions) : Recent(auctions, OpenAuctions);
-            var bidder = random.Next(4) > 0 ? Hot(persons) + 1 : Recent(persons, ActivePersons);
+            var auction = random.Next(2) > 0 ? Hot(auctions) : PickRecentId(auctions, OpenAuctions);
+            var bidder = random.Next(4) > 0 ? Hot(persons) + 1 : PickRecentId(persons, ActivePersons);
             return new
             {
                 id,
@@ -125,7 +125,7 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
             };
         }
 
-        int Recent(int known, int range) => FirstId + random.Next(Math.Max(0, known - range), known + FutureIds);
+        int PickRecentId(int known, int range) => FirstId + random.Next(Math.Max(0, known - range), known + FutureIds);
 
         // In cents, from 1 to 1,000,000 dollars. Each power of ten is equally likely.
         long Price() => (long)Math.Pow(10, 2 + (6 * random.NextDouble()));

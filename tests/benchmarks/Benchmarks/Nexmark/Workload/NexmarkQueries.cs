@@ -1,6 +1,6 @@
 namespace Milena.Benchmarks.Nexmark;
 
-/// <summary>Nexmark's queries. A bid's <c>id</c> grows with its arrival, and breaks ties.</summary>
+/// <summary>Nexmark's queries. Bid ids increase in arrival order, so the queries use them to break ties.</summary>
 internal static class NexmarkQueries
 {
     private const string Day = "to_char(date_time, 'YYYY-MM-DD')";

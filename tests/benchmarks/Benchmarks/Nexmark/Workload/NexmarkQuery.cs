@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Milena.Benchmarks.Nexmark;
 
 /// <param name="Sql">
-/// The query in PostgreSQL's dialect. Milena keeps it current as a view, and its result is the expected one.
+/// The query in PostgreSQL's dialect. Milena maintains it as a materialized view. Run once, it gives the expected rows.
 /// </param>
 internal sealed record NexmarkQuery(string Name, string Title, string Sql)
 {

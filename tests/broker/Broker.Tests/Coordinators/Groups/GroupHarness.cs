@@ -6,7 +6,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>A request on its way: its response, once there is one.</summary>
+/// <summary>Tracks a request sent to the coordinator, and holds the response once it arrives.</summary>
 internal sealed class Ticket(int number, IRequestMessage request, short apiKey, short version)
 {
     public IRequestMessage Request { get; } = request;
@@ -38,7 +38,7 @@ internal sealed class GroupHarness
     private readonly List<object> _calls = [];
     private readonly GroupCoordinator _replica;
 
-    /// <summary>The groups of the second coordinator; null after it has replayed records.</summary>
+    /// <summary>A cached snapshot of the replica's groups. Reset to null whenever it replays records.</summary>
     private IReadOnlyList<GroupSnapshot>? _replayed;
 
     public GroupHarness(GroupSettings? settings = null, int seed = 1)
@@ -51,6 +51,7 @@ internal sealed class GroupHarness
         ApplyEffects();
     }
 
+    /// <summary>The active coordinator, which handles the requests.</summary>
     public GroupCoordinator Live { get; private set; }
 
     public DateTimeOffset Now { get; private set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -70,7 +71,7 @@ internal sealed class GroupHarness
     public int Failovers { get; private set; }
 
     /// <summary>
-    /// The topics that there are: names and ids are filled in from here, as the caller of the coordinator does.
+    /// The existing topics. The harness resolves topic names and ids in requests from this map, as the broker does.
     /// </summary>
     public Dictionary<string, Guid> TopicIds { get; } = [];
 
@@ -81,7 +82,7 @@ internal sealed class GroupHarness
 
     public event Action<Ticket>? Responded;
 
-    /// <param name="producer">In whose transaction the request writes.</param>
+    /// <param name="producer">The producer whose transaction the request belongs to, if any.</param>
     public Ticket Send(
         IRequestMessage request,
         short version,
@@ -129,10 +130,10 @@ internal sealed class GroupHarness
         Now = until;
     }
 
-    /// <summary>Lets time pass while all timers are late.</summary>
+    /// <summary>Advances time without firing timers, as if they were delayed.</summary>
     public void AdvanceWithoutTimers(TimeSpan time) => Now += time;
 
-    /// <summary>Lets time pass from timer to timer until all are served.</summary>
+    /// <summary>Advances time from timer to timer until every ticket has a response.</summary>
     public void AdvanceUntilResponse(params Ticket[] tickets)
     {
         while (!tickets.All(ticket => ticket.HasResponse))
@@ -149,7 +150,7 @@ internal sealed class GroupHarness
         ApplyEffects();
     }
 
-    /// <summary>The share coordinators have done what they were asked for so far.</summary>
+    /// <summary>Completes all pending calls to the share coordinators.</summary>
     public void FinishCalls()
     {
         foreach (var call in _calls.ToList())
@@ -167,7 +168,7 @@ internal sealed class GroupHarness
         return removed;
     }
 
-    /// <summary>Another node takes over: it has the log and nothing else.</summary>
+    /// <summary>Replaces the active coordinator with a new one that loads its state only from the log.</summary>
     public void FailOver(GroupSettings? settings = null)
     {
         Failovers++;
@@ -289,9 +290,9 @@ internal sealed class GroupHarness
         {
             var ticket = Assert.IsType<Ticket>(replyTo);
             Assert.False(ticket.HasResponse, $"Request {ticket.Number} gets two responses.");
-            var isOne = response is OffsetFetchResponse && ticket.Version < OffsetFetchForms.ManyGroupsVersion;
+            var isSingleGroupFetch = response is OffsetFetchResponse && ticket.Version < OffsetFetchForms.ManyGroupsVersion;
             var bytes = Encode(
-                isOne ? OffsetFetchForms.ToOne(((OffsetFetchResponse)response).Groups.Single()) : response,
+                isSingleGroupFetch ? OffsetFetchForms.ToOne(((OffsetFetchResponse)response).Groups.Single()) : response,
                 ticket.Version);
             Assert.True(
                 ApiCatalog.TryReadResponse(ticket.ApiKey, ticket.Version, bytes, out var decoded),
@@ -302,23 +303,24 @@ internal sealed class GroupHarness
     }
 
     /// <summary>
-    /// A settled group is what its records say; one that is between generations is recorded as it was before.
+    /// Asserts that replaying the log reproduces the live groups. A rebalance in progress is not persisted, so the
+    /// replica must hold the last recorded state of a rebalancing group.
     /// </summary>
     private void AssertReplicaAgrees()
     {
         var live = Live.Snapshot();
         var replayed = ReplayedGroups();
         Assert.Equal(live.Select(group => group.GroupId), replayed.Select(group => group.GroupId));
-        foreach (var (ours, theirs) in live.Zip(replayed))
+        foreach (var (liveGroup, replayedGroup) in live.Zip(replayed))
         {
-            Assert.Equal(ours.Offsets, theirs.Offsets);
-            if (ours.State is not (GroupState.PreparingRebalance or GroupState.CompletingRebalance))
+            Assert.Equal(liveGroup.Offsets, replayedGroup.Offsets);
+            if (liveGroup.State is not (GroupState.PreparingRebalance or GroupState.CompletingRebalance))
             {
-                Assert.Equal(ours, theirs);
+                Assert.Equal(liveGroup, replayedGroup);
             }
-            else if (_recorded.TryGetValue(ours.GroupId, out var recorded))
+            else if (_recorded.TryGetValue(liveGroup.GroupId, out var recorded))
             {
-                Assert.Equal(recorded with { Offsets = theirs.Offsets }, theirs);
+                Assert.Equal(recorded with { Offsets = replayedGroup.Offsets }, replayedGroup);
             }
         }
     }

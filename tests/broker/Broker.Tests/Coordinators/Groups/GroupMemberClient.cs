@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>Sends what a client of one group sends, and remembers what a client remembers.</summary>
+/// <summary>A simulated member of a classic group. Sends requests, and tracks its member id and generation.</summary>
 internal sealed class GroupMemberClient(GroupHarness harness, string group = "group", string? instanceId = null)
 {
     public const short JoinVersion = 9;
@@ -181,7 +181,9 @@ internal static class Commits
 /// <summary>Groups in the state that a test begins with.</summary>
 internal static class Scenes
 {
-    /// <summary>A stable group of new members, the first of which leads; each is assigned its own member id.</summary>
+    /// <summary>
+    /// Creates a stable group. The first member is the leader. Each member's assignment bytes are its member id.
+    /// </summary>
     public static GroupMemberClient[] Stable(
         GroupHarness harness, int members, Func<int, GroupMemberClient>? make = null)
     {
@@ -198,7 +200,7 @@ internal static class Scenes
         return clients;
     }
 
-    /// <summary>All send SyncGroup, the leader among them.</summary>
+    /// <summary>Sends SyncGroup for every client. One of the clients must be the leader.</summary>
     public static Ticket[] SyncAll(params GroupMemberClient[] clients)
     {
         var assignments = clients.Select(client => (client.MemberId, client.MemberId)).ToArray();

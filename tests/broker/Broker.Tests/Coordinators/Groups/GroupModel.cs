@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>What clients of several groups have received, and the invariants that must hold of it.</summary>
+/// <summary>Tracks the responses to the clients of several groups, and checks protocol invariants on them.</summary>
 internal sealed class GroupModel
 {
     private readonly GroupHarness _harness;
@@ -42,18 +42,18 @@ internal sealed class GroupModel
     public void Check()
     {
         var snapshot = _harness.Live.Snapshot().ToDictionary(group => group.GroupId);
-        foreach (var gone in _generations.Keys.Except(snapshot.Keys).ToArray())
+        foreach (var removedGroup in _generations.Keys.Except(snapshot.Keys).ToArray())
         {
-            _generations.Remove(gone);
-            _lives[gone] = GetIncarnation(gone) + 1;
+            _generations.Remove(removedGroup);
+            _lives[removedGroup] = GetIncarnation(removedGroup) + 1;
             Assert.True(
-                _offsets.Keys.All(key => key.Group != gone),
-                $"CommittedOffsetsAreKept: {gone} was removed with offsets in it.");
+                _offsets.Keys.All(key => key.Group != removedGroup),
+                $"CommittedOffsetsAreKept: {removedGroup} was removed with offsets in it.");
         }
 
         if (_failovers != _harness.Failovers)
         {
-            // A generation that was still joining is forgotten with the coordinator; nobody held a share of it.
+            // A failover loses a generation that was still rebalancing. That is safe: no member had an assignment yet.
             _failovers = _harness.Failovers;
             _generations.Clear();
         }
@@ -74,7 +74,7 @@ internal sealed class GroupModel
         }
     }
 
-    /// <summary>Checked when a response is given: its client may look at it much later.</summary>
+    /// <summary>Checks each response when it is sent, because its client may process it much later.</summary>
     private void OnResponse(Ticket ticket)
     {
         if (ticket is { Request: JoinGroupRequest join, Response: JoinGroupResponse { ErrorCode: ErrorCode.None } joined })
@@ -97,15 +97,15 @@ internal sealed class GroupModel
         Assert.True(joined.Members.Count == 0 || joined.Leader == joined.MemberId, "OnlyTheLeaderSeesTheMembers");
     }
 
-    private void CheckSyncResponse(string group, int generation, string memberId, string share)
+    private void CheckSyncResponse(string group, int generation, string memberId, string assignment)
     {
         // Empty if the leader did not know of the member.
         Assert.True(
-            share.Length == 0 || share == ShareOf(memberId, generation),
-            $"NobodyHoldsAnothersShare: {memberId} {share}");
+            assignment.Length == 0 || assignment == ShareOf(memberId, generation),
+            $"NobodyHoldsAnothersShare: {memberId} {assignment}");
         var key = (group, GetIncarnation(group), generation, IdentityOf(memberId));
         Assert.True(
-            _shares.TryAdd(key, share) || _shares[key] == share, $"OneShareForEachMemberAndGeneration: {key}: {share}");
+            _shares.TryAdd(key, assignment) || _shares[key] == assignment, $"OneShareForEachMemberAndGeneration: {key}: {assignment}");
     }
 
     private void CheckGeneration(GroupSnapshot group)

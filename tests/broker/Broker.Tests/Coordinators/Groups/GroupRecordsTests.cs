@@ -4,11 +4,12 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>The records of <c>__consumer_offsets</c>, beside those that a Kafka 4.3.1 broker wrote.</summary>
+/// <summary>Compares Milena's <c>__consumer_offsets</c> records with those written by a Kafka 4.3.1 broker.</summary>
 public sealed class GroupRecordsTests
 {
     private static readonly DateTimeOffset RecordTime = DateTimeOffset.UnixEpoch;
 
+    /// <summary>Kafka's five records: new empty group, stable group, two offset commits, empty group again.</summary>
     private static IReadOnlyList<(byte[] Key, byte[]? Value)> ReferenceRecords() =>
         new RecordedLog(
             File.ReadAllBytes(
@@ -65,19 +66,19 @@ public sealed class GroupRecordsTests
         client.Commit("orders", 0, 12_024);
         client.Leave();
         Assert.Equal(reference.Count, harness.Log.Count);
-        foreach (var (theirs, ours) in reference.Zip(harness.Log))
+        foreach (var (expected, actual) in reference.Zip(harness.Log))
         {
-            Assert.Equal(Convert.ToHexString(theirs.Key), Convert.ToHexString(ours.Key));
-            Assert.Equal(theirs.Value![..2], ours.Value![..2]);
+            Assert.Equal(Convert.ToHexString(expected.Key), Convert.ToHexString(actual.Key));
+            Assert.Equal(expected.Value![..2], actual.Value![..2]);
         }
 
-        // All but the time of the commit.
+        // Compare the offset commit except for its timestamp, in bytes 15 to 22.
         Assert.Equal(
             Convert.ToHexString(reference[3].Value!.AsSpan(0, 15)),
             Convert.ToHexString(harness.Log[3].Value!.AsSpan(0, 15)));
         Assert.Equal(
             Convert.ToHexString(reference[3].Value!.AsSpan(23)), Convert.ToHexString(harness.Log[3].Value!.AsSpan(23)));
-        // All but the time of the state.
+        // Compare the group metadata up to its state timestamp.
         Assert.Equal(reference[4].Value!.Length, harness.Log[4].Value!.Length);
         Assert.Equal(
             Convert.ToHexString(reference[4].Value!.AsSpan(0, 20)),

@@ -142,8 +142,8 @@ public sealed class JoinGroupTests
     [Fact]
     public void A_member_without_protocols_or_type_is_refused_and_leaves_no_group_behind()
     {
-        var nothing = new GroupMemberClient(_harness) { Protocols = [] };
-        Assert.Equal(ErrorCode.InconsistentGroupProtocol, nothing.Join().Respond<JoinGroupResponse>().ErrorCode);
+        var withoutProtocols = new GroupMemberClient(_harness) { Protocols = [] };
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, withoutProtocols.Join().Respond<JoinGroupResponse>().ErrorCode);
         var untyped = new GroupMemberClient(_harness) { ProtocolType = "" };
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, untyped.Join().Respond<JoinGroupResponse>().ErrorCode);
         Assert.Equal(0, _harness.Live.GroupCount);
@@ -178,6 +178,7 @@ public sealed class JoinGroupTests
     [Fact]
     public void A_name_that_could_not_be_stored_is_refused()
     {
+        // 'ß' takes two bytes in UTF-8, so 16,000 of them are 32,000 bytes.
         var client = new GroupMemberClient(_harness, instanceId: new string('ß', 16_001));
         Assert.Equal(ErrorCode.InvalidRequest, client.Join().Respond<JoinGroupResponse>().ErrorCode);
         var longest = new GroupMemberClient(_harness, instanceId: new string('ß', 16_000));

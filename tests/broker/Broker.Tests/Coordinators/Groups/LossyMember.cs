@@ -19,7 +19,7 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
 
     private const int RebalanceTimeoutMs = 3_600_000;
 
-    /// <summary>So few that the session of 45 s does not end.</summary>
+    /// <summary>Limits consecutive lost responses, so that the 45 s session does not time out.</summary>
     private const int MaxLossesInARow = 3;
 
     private readonly bool _sendsAllAfterTimeout = random.Next(3) == 0;
@@ -38,7 +38,7 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
 
     public bool HasEpoch(int epoch) => _epoch == epoch && Owned.SetEquals(_target);
 
-    /// <summary>Does what is due by now.</summary>
+    /// <summary>Receives a response, applies the assignment and sends a heartbeat, each only if it is due.</summary>
     public void Run(double lossRate)
     {
         if (_inFlight is { } inFlight && inFlight.ArrivesAt <= harness.Now)

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>Groups whose coordinator assigns, over a link that loses and delays the responses to heartbeats.</summary>
+/// <summary>Tests consumer, share and streams groups over a network that drops or delays heartbeat responses.</summary>
 public sealed class LostResponseTests
 {
     private const int Rounds = 12;
@@ -13,7 +13,8 @@ public sealed class LostResponseTests
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Several heartbeats of 5 s for each step, and much less than the rebalance timeout, which removes a stuck member.
+    /// Allows several 5 s heartbeats per reconciliation step. It is far below the rebalance timeout, so the group
+    /// cannot settle by removing a stuck member.
     /// </summary>
     private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(90);
 
@@ -43,7 +44,7 @@ public sealed class LostResponseTests
         {
             for (var changes = random.Next(1, 4); changes > 0; changes--)
             {
-                Change($"m{round}-{changes}");
+                MakeRandomChange($"m{round}-{changes}");
                 for (var ticks = random.Next(1, 150); ticks > 0; ticks--)
                 {
                     Step(lossRate: 0.4);
@@ -60,7 +61,7 @@ public sealed class LostResponseTests
             }
         }
 
-        void Change(string newId)
+        void MakeRandomChange(string newId)
         {
             switch (members.Count < 2 ? 0 : random.Next(6))
             {

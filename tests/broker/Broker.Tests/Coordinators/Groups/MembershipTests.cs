@@ -37,6 +37,7 @@ public sealed class MembershipTests
             Assert.Equal(ErrorCode.None, clients[1].Heartbeat());
         }
 
+        // The second member goes silent, and is removed after exactly the 10 s session timeout.
         _harness.Advance(TimeSpan.FromSeconds(9));
         clients[0].Heartbeat();
         _harness.Advance(TimeSpan.FromMilliseconds(999));

@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>KIP-211: offsets live as long as their group, and a retention time longer.</summary>
+/// <summary>KIP-211: offsets are kept while their group has members, and for the retention time after that.</summary>
 public sealed class OffsetExpiryTests
 {
     private static readonly TimeSpan Retention = TimeSpan.FromHours(1);

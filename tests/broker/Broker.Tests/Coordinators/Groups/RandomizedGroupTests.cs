@@ -4,7 +4,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
 /// <summary>
-/// Clients that come, go and crash by chance, on a seed that a failure names; coordinators that fail over.
+/// Clients join, leave and crash at random while coordinators fail over. A failing case shows its seed.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class RandomizedGroupTests
@@ -12,8 +12,8 @@ public sealed class RandomizedGroupTests
     private const int Steps = 4_000;
 
     /// <summary>
-    /// How soon a group is stable once its clients behave: the session of one that crashed is at most 20 s, and two
-    /// rebalances that wait for it 30 s each.
+    /// The time within which a group must stabilize once the faults stop: up to 20 s for the session of a crashed
+    /// client, plus two rebalances that each wait up to 30 s for that client.
     /// </summary>
     private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(80);
 
@@ -23,7 +23,7 @@ public sealed class RandomizedGroupTests
             (1, int.MaxValue), (30, 16),
         ];
 
-    /// <summary>A seed, and the crowd that goes with it.</summary>
+    /// <summary>Each case is a seed, a client count and a maximum group size.</summary>
     public static TheoryData<int, int, int> Runs()
     {
         var runs = new TheoryData<int, int, int>();
@@ -67,8 +67,8 @@ public sealed class RandomizedGroupTests
             model.Check();
         }
 
-        // How many shares the turmoil itself hands out says nothing: thirty clients act so seldom that time leaps over
-        // most of their generations.
+        // Do not assert on the number of assignments in the random phase. With 30 clients, each acts so rarely that
+        // most generations time out before they complete.
         Settle(harness, model, clients, maxSize);
         model.CheckOffsets();
         harness.Advance(TimeSpan.FromHours(2));
@@ -81,7 +81,7 @@ public sealed class RandomizedGroupTests
     }
 
     /// <summary>
-    /// Whatever went before: clients that behave have their shares before long, all for whom the group has space.
+    /// Runs the clients without faults, and asserts that every client that fits into its group soon has an assignment.
     /// </summary>
     private static void Settle(GroupHarness harness, GroupModel model, SimulatedClient[] clients, int maxSize)
     {

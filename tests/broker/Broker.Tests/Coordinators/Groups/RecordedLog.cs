@@ -12,7 +12,7 @@ internal sealed class RecordedLog : IDiskErrorSink
 
     private readonly Log _log;
 
-    /// <param name="segment">What the log holds to begin with, as a broker wrote it.</param>
+    /// <param name="segment">The optional initial content: a segment file written by a broker.</param>
     public RecordedLog(byte[]? segment = null)
     {
         var disk = new FaultyDisk();
@@ -49,7 +49,7 @@ internal sealed class RecordedLog : IDiskErrorSink
         return result.BaseOffset;
     }
 
-    /// <summary>Appends what a step appends, as the runtime does.</summary>
+    /// <summary>Appends the records of one coordinator step, as the runtime does.</summary>
     /// <returns>The offset of the first record.</returns>
     public long Append(CoordinatorEffects effects, DateTimeOffset now)
     {

@@ -22,9 +22,9 @@ public sealed class ShareGroupMembershipTests
     {
         var joined = Heartbeat(0, "a");
         FinishCall();
-        // This response is lost: the connection breaks, or the coordinator moves behind the commit.
+        // Pretend that this response is lost, because the connection breaks or the coordinator moves after the write.
         Assert.NotNull(Heartbeat(joined.MemberEpoch).Assignment);
-        // Java's and Milena's clients then name their topics again, with the epoch that they have.
+        // The Java and Milena clients then resend their subscription with their last known epoch.
         var again = Heartbeat(joined.MemberEpoch, "a");
         Assert.Equal([0, 1], Assert.Single(again.Assignment!.TopicPartitions).Partitions);
     }
@@ -37,7 +37,7 @@ public sealed class ShareGroupMembershipTests
         Heartbeat(-1);
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, Delete());
         var call = Assert.Single(_effects.Calls);
-        // Clients ask again meanwhile.
+        // A retry while the state deletion is pending does not start a second deletion.
         Assert.Equal(ErrorCode.CoordinatorLoadInProgress, Delete());
         Assert.Empty(_effects.Calls);
         _coordinator.Returned(call, _now, _effects);
@@ -68,7 +68,7 @@ public sealed class ShareGroupMembershipTests
         return Assert.IsType<T>(Assert.Single(_effects.Replies).Response);
     }
 
-    /// <summary>The share coordinators have done what the last step asked for.</summary>
+    /// <summary>Completes the call that the last request made to the share coordinators.</summary>
     private void FinishCall()
     {
         var call = Assert.Single(_effects.Calls);

@@ -4,7 +4,7 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
 /// <summary>
-/// A client that joins, works, changes its mind, leaves and crashes by chance, and otherwise does what clients do.
+/// A classic group client that follows the protocol, and at random changes its subscription, leaves or crashes.
 /// </summary>
 internal sealed class SimulatedClient(
     GroupHarness harness, Random random, GroupModel model, string group, string? instanceId)
@@ -19,10 +19,10 @@ internal sealed class SimulatedClient(
 
     public string Group => group;
 
-    /// <summary>Whether it was given its share of a generation, and has not heard since that this is over.</summary>
+    /// <summary>Whether the client has received an assignment, and has not been told to rejoin since.</summary>
     public bool HoldsShare => _isStable;
 
-    /// <summary>Does one thing.</summary>
+    /// <summary>Performs one random action, which may be a crash.</summary>
     public void Act()
     {
         if (random.Next(150) == 0)
@@ -35,7 +35,7 @@ internal sealed class SimulatedClient(
         }
     }
 
-    /// <summary>Does one thing that a client does which neither crashes nor leaves nor changes its mind.</summary>
+    /// <summary>Performs one action other than crashing, leaving or changing the subscription.</summary>
     public void Behave() => Behave(lowestDraw: FirstRoutineDraw);
 
     private void Behave(int lowestDraw)
@@ -51,7 +51,7 @@ internal sealed class SimulatedClient(
         }
     }
 
-    /// <summary>Its process is gone, without a word; a new one starts with nothing but the configuration.</summary>
+    /// <summary>Simulates a crash and restart: the client loses its state without leaving the group.</summary>
     public void Crash()
     {
         _member = CreateMember(harness, random, group, instanceId);
@@ -164,7 +164,7 @@ internal sealed class SimulatedClient(
     }
 
     /// <summary>
-    /// Asks for the next generation; a client keeps its member id for that unless it was notified that it is unknown.
+    /// Joins the next generation with the current member id.
     /// </summary>
     private void Rejoin()
     {

@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>KIP-345: members that keep their share over a restart.</summary>
+/// <summary>KIP-345: static members keep their assignment across a restart.</summary>
 public sealed class StaticMemberTests
 {
     private readonly GroupHarness _harness = new();
@@ -127,8 +127,8 @@ public sealed class StaticMemberTests
     public void An_administrator_removes_a_static_member_by_its_instance()
     {
         var clients = CreateStableGroup();
-        var stranger = new GroupMemberClient(_harness, instanceId: "instance-1");
-        Assert.Equal(ErrorCode.None, stranger.Leave());
+        var admin = new GroupMemberClient(_harness, instanceId: "instance-1");
+        Assert.Equal(ErrorCode.None, admin.Leave());
         Assert.Equal(ErrorCode.RebalanceInProgress, clients[0].Heartbeat());
         Assert.Equal(ErrorCode.UnknownMemberId, clients[1].Heartbeat());
     }

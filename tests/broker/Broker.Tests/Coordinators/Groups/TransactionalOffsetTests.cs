@@ -105,12 +105,12 @@ public sealed class TransactionalOffsetTests
     {
         var next = First with { Epoch = 1 };
         Commit(5, First);
-        Assert.Equal(ErrorCode.None, End(next, commit: true, version: 2));
-        Assert.Equal(ErrorCode.None, End(next, commit: true, version: 2));
+        Assert.Equal(ErrorCode.None, End(next, commit: true, transactionVersion: 2));
+        Assert.Equal(ErrorCode.None, End(next, commit: true, transactionVersion: 2));
         Commit(9, next);
-        Assert.Equal(ErrorCode.InvalidProducerEpoch, End(next, commit: true, version: 2));
+        Assert.Equal(ErrorCode.InvalidProducerEpoch, End(next, commit: true, transactionVersion: 2));
         Assert.Equal((-1, ErrorCode.UnstableOffsetCommit), Fetch(stable: true));
-        Assert.Equal(ErrorCode.None, End(next with { Epoch = 2 }, commit: false, version: 2));
+        Assert.Equal(ErrorCode.None, End(next with { Epoch = 2 }, commit: false, transactionVersion: 2));
         Assert.Equal((5, ErrorCode.None), Fetch(stable: true));
     }
 
@@ -149,7 +149,7 @@ public sealed class TransactionalOffsetTests
         version: 8,
         producer: producer).Respond<OffsetCommitResponse>().Topics[0].Partitions[0].ErrorCode;
 
-    private ErrorCode End(TransactionalProducer producer, bool commit, int coordinatorEpoch = 0, sbyte version = 0) =>
+    private ErrorCode End(TransactionalProducer producer, bool commit, int coordinatorEpoch = 0, sbyte transactionVersion = 0) =>
         _harness.Send(
             new WriteTxnMarkersRequest
             {
@@ -161,7 +161,7 @@ public sealed class TransactionalOffsetTests
                         ProducerEpoch = producer.Epoch,
                         TransactionResult = commit,
                         CoordinatorEpoch = coordinatorEpoch,
-                        TransactionVersion = version
+                        TransactionVersion = transactionVersion
                     }
                 ],
             },

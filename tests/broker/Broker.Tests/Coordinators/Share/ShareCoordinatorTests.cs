@@ -49,7 +49,7 @@ public sealed class ShareCoordinatorTests
             new StateBatch(14, 18, DeliveryStates.Acknowledged, 1),
             new(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
         Assert.Equal((1, 14), Summary());
-        // The next leader has read the state: the former one is too late.
+        // The read with leader epoch 3 has fenced the previous leader.
         Assert.Equal(ErrorCode.FencedLeaderEpoch, Write(leaderEpoch: 2, 15).ErrorCode);
         Assert.Equal(ErrorCode.FencedLeaderEpoch, Read(leaderEpoch: 2).ErrorCode);
         Assert.Equal(ErrorCode.FencedStateEpoch, Initialize(stateEpoch: 0, startOffset: 0));
@@ -79,9 +79,9 @@ public sealed class ShareCoordinatorTests
         _coordinator.Returned(call, _now, _effects);
         Assert.Equal(call.LogEnd, Assert.IsType<PruneShareLog>(Assert.Single(_effects.Calls)).Before);
         ApplyEffects();
-        var rest = new ShareCoordinator(_settings);
-        _log.ReplayInto(rest, call.LogEnd);
-        Assert.Equal(_coordinator.Snapshot(), rest.Snapshot());
+        var restored = new ShareCoordinator(_settings);
+        _log.ReplayInto(restored, call.LogEnd);
+        Assert.Equal(_coordinator.Snapshot(), restored.Snapshot());
     }
 
     public static TheoryData<int> Seeds => [.. TestProfile.Seeds(usual: 30, nightly: 2_000)];
@@ -207,7 +207,10 @@ public sealed class ShareCoordinatorTests
         return (summary.StateEpoch, summary.StartOffset);
     }
 
-    /// <summary>Each response is what another coordinator gives that has read the log.</summary>
+    /// <summary>
+    /// Sends a request, then verifies that a new coordinator restores the same state from the log. At every fifth
+    /// record, the new coordinator takes over.
+    /// </summary>
     private TResponse Ask<TResponse>(IRequestMessage request)
         where TResponse : IResponseMessage
     {

@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Broker.Tests.Coordinators.Transactions;
 
-/// <summary>The latest producer of a transactional id is never taken for an earlier one.</summary>
+/// <summary>The latest producer of a transactional id is never fenced by mistake, and earlier ones are.</summary>
 [Trait("Set", "Full")]
 public sealed class ProducerFencingTests
 {
@@ -60,8 +60,8 @@ public sealed class ProducerFencingTests
         for (var write = 1; write <= 3; write++)
         {
             Assert.True(!leavesOpen || producer.Write("orders", 0));
-            var last = _coordinator.Writes + write;
-            _coordinator.NextCrash = () => _coordinator.Writes == last ? Crash.Pending : Crash.None;
+            var crashAtWrite = _coordinator.Writes + write;
+            _coordinator.NextCrash = () => _coordinator.Writes == crashAtWrite ? Crash.Pending : Crash.None;
             producer.BumpEpoch();
             Assert.False(producer.IsFenced);
             Assert.True(producer.Write("orders", 0));
@@ -92,9 +92,9 @@ public sealed class ProducerFencingTests
         Assert.True(producer.IsFenced);
     }
 
-    private void Initiate(SimulatedProducer producer, bool bumps, short epoch)
+    private void Initiate(SimulatedProducer producer, bool usesTransactionV2, short epoch)
     {
-        if (bumps)
+        if (usesTransactionV2)
         {
             AdvanceToEpoch(epoch);
         }

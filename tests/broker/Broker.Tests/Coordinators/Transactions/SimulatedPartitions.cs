@@ -3,22 +3,22 @@ using Milena.Model;
 
 namespace Milena.Broker.Tests.Coordinators.Transactions;
 
-/// <summary>A record that a producer has written in a transaction, and what became of it.</summary>
-/// <param name="Transaction">Which transaction it belongs to, for the test.</param>
+/// <summary>A record written in a transaction, and the transaction's outcome.</summary>
+/// <param name="Transaction">A token by which the test identifies the transaction.</param>
 internal sealed record WrittenRecord(object Transaction, TopicPartition Partition)
 {
-    /// <summary>Null while consumers of committed records wait for it.</summary>
+    /// <summary>True if committed, false if aborted, and null while the transaction is open.</summary>
     public bool? IsCommitted { get; set; }
 }
 
-/// <summary>The partitions' part in transactions: what is open of each producer, and the markers that end it.</summary>
+/// <summary>Simulates partitions: tracks each producer's open records, and applies transaction markers.</summary>
 internal sealed class SimulatedPartitions
 {
     private readonly Dictionary<(TopicPartition Partition, long ProducerId), (short Epoch, List<WrittenRecord> Open)> _producers = [];
 
     public List<WrittenRecord> Records { get; } = [];
 
-    /// <returns>Whether the partition has taken the record: not from a producer that is fenced.</returns>
+    /// <returns>False if the record was rejected because the producer is fenced.</returns>
     public bool Produce(TopicPartition partition, long producerId, short epoch, object transaction)
     {
         var producer = _producers.GetValueOrDefault((partition, producerId), (epoch, []));

@@ -4,10 +4,10 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Coordinators.Transactions;
 
 /// <summary>
-/// A transactional producer as clients are: it repeats what got no response, and gives up when it is fenced.
+/// Simulates a transactional producer. It retries requests that get no response, and stops when it is fenced.
 /// </summary>
 /// <param name="bumps">
-/// Whether it speaks the second version of the protocol, with an epoch for each transaction.
+/// Whether the producer uses version 2 of the transaction protocol, which bumps the epoch after each transaction.
 /// </param>
 internal sealed class SimulatedProducer(TransactionHarness coordinator, string transactionalId, bool bumps)
 {
@@ -20,7 +20,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
 
     public (long ProducerId, short Epoch) Identity => (_producerId, _epoch);
 
-    /// <summary>The latest transaction, as the test knows it.</summary>
+    /// <summary>A token by which tests identify the current transaction.</summary>
     public object Transaction { get; private set; } = new();
 
     public void Initiate()
@@ -34,7 +34,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
         Transaction = new();
     }
 
-    /// <summary>Gives up its transaction without a word, and goes on with a new epoch (KIP-360).</summary>
+    /// <summary>Abandons the current transaction without EndTxn, and continues with a new epoch (KIP-360).</summary>
     public void BumpEpoch()
     {
         if (IsFenced)
@@ -93,7 +93,7 @@ internal sealed class SimulatedProducer(TransactionHarness coordinator, string t
         return !IsFenced && coordinator.Partitions.Produce(new(topic, partition), _producerId, _epoch, Transaction);
     }
 
-    /// <returns>What the coordinator says in the end.</returns>
+    /// <returns>The error code of the coordinator's final response, after any retries.</returns>
     public ErrorCode End(bool commit)
     {
         if (IsFenced)

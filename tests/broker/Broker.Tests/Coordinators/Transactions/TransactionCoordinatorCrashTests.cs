@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Coordinators.Transactions;
 
-/// <summary>Transactions are whole whenever their coordinator dies.</summary>
+/// <summary>Transactions stay atomic, no matter when their coordinator crashes.</summary>
 [Trait("Set", "Full")]
 public sealed class TransactionCoordinatorCrashTests
 {
@@ -25,15 +25,15 @@ public sealed class TransactionCoordinatorCrashTests
     }
 
     /// <summary>
-    /// A producer commits, aborts and commits; another takes over while the first has a transaction open, and a third
-    /// one leaves its own to the time-out.
+    /// A producer commits, aborts and commits. A second producer takes over while the first has an open transaction,
+    /// and then lets its own transaction time out. The coordinator crashes at log write number <paramref name="at"/>.
     /// </summary>
-    /// <returns>How many writes there were.</returns>
-    private static int Run(bool bumps, Crash crash, int at)
+    /// <returns>The number of log writes.</returns>
+    private static int Run(bool usesTransactionV2, Crash crash, int at)
     {
         var coordinator = new TransactionHarness { DeliversAtOnce = false };
         coordinator.NextCrash = () => coordinator.Writes == at ? crash : Crash.None;
-        var first = new SimulatedProducer(coordinator, "payer", bumps);
+        var first = new SimulatedProducer(coordinator, "payer", usesTransactionV2);
         first.Initiate();
         var committed = Write(first);
         Assert.Equal(ErrorCode.None, first.End(commit: true));
@@ -41,18 +41,18 @@ public sealed class TransactionCoordinatorCrashTests
         Assert.Equal(ErrorCode.None, first.End(commit: false));
         var second = Write(first);
         Assert.Equal(ErrorCode.None, first.End(commit: true));
-        var left = Write(first);
-        var successor = new SimulatedProducer(coordinator, "payer", bumps);
+        var leftOpen = Write(first);
+        var successor = new SimulatedProducer(coordinator, "payer", usesTransactionV2);
         successor.Initiate();
         Assert.Equal(ErrorCode.ProducerFenced, first.End(commit: true));
-        var late = Write(successor);
+        var timedOut = Write(successor);
         coordinator.Advance(TimeSpan.FromMinutes(2));
         coordinator.DeliverMarkers();
         Assert.Equal(ErrorCode.ProducerFenced, successor.End(commit: true));
 
         Assert.Equal(at <= coordinator.Writes ? 1 : 0, coordinator.Crashes);
         Assert.Equal(
-            [(committed, true), (aborted, false), (second, true), (left, false), (late, false)],
+            [(committed, true), (aborted, false), (second, true), (leftOpen, false), (timedOut, false)],
             coordinator.Partitions.Records.GroupBy(record => record.Transaction).Select(
                 transaction =>
                     (transaction.Key,
@@ -80,8 +80,8 @@ public sealed class TransactionCoordinatorCrashTests
         var random = new Random(seed);
         var coordinator = new TransactionHarness { DeliversAtOnce = false };
         coordinator.NextCrash = () => random.Next(30) switch { 0 => Crash.Lost, 1 => Crash.Pending, _ => Crash.None };
-        // What the model knows: the transactions whose end a client has heard of.
-        var heard = new Dictionary<object, bool>();
+        // The outcome of each transaction whose EndTxn succeeded. All other transactions must end up aborted.
+        var acknowledgedOutcomes = new Dictionary<object, bool>();
         var producers = new List<SimulatedProducer>();
         for (var step = 0; step < 1_000; step++)
         {
@@ -118,7 +118,7 @@ public sealed class TransactionCoordinatorCrashTests
                     if (coordinator.Partitions.Records.Exists(record => record.Transaction == transaction)
                         && producer.End(commit) == ErrorCode.None)
                     {
-                        heard.Add(transaction, commit);
+                        acknowledgedOutcomes.Add(transaction, commit);
                     }
 
                     break;
@@ -132,7 +132,7 @@ public sealed class TransactionCoordinatorCrashTests
             var results = transaction.Select(record => record.IsCommitted).Distinct().ToList();
             Assert.True(
                 results is [not null], "A transaction hangs, or is committed in one partition and aborted in another.");
-            Assert.Equal(heard.GetValueOrDefault(transaction.Key, false), results[0]);
+            Assert.Equal(acknowledgedOutcomes.GetValueOrDefault(transaction.Key, false), results[0]);
         }
     }
 }

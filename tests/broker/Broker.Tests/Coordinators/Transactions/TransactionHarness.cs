@@ -5,15 +5,15 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Transactions;
 
-/// <summary>What becomes of a record whose coordinator dies while it writes it.</summary>
+/// <summary>Whether and how the coordinator crashes during a log write.</summary>
 public enum Crash
 {
     None,
 
-    /// <summary>It is not in the log.</summary>
+    /// <summary>The coordinator crashes before the record reaches the log.</summary>
     Lost,
 
-    /// <summary>It is in the log, and the client hears nothing.</summary>
+    /// <summary>The record reaches the log, but the coordinator crashes before it responds.</summary>
     Pending,
 }
 
@@ -32,7 +32,7 @@ internal sealed class TransactionHarness
     private readonly TransactionCoordinator _replica;
     private long _nextProducerId = 1000;
 
-    /// <summary>The only request that is on its way.</summary>
+    /// <summary>Receives the response to the single in-flight request.</summary>
     private ReplySlot _pendingReply = new();
 
     public TransactionHarness(TransactionSettings? settings = null)
@@ -50,11 +50,11 @@ internal sealed class TransactionHarness
 
     public SimulatedPartitions Partitions { get; } = new();
 
-    /// <summary>Asked at each write.</summary>
+    /// <summary>Called at each log write to decide whether the coordinator crashes.</summary>
     public Func<Crash> NextCrash { get; set; } = () => Crash.None;
 
     /// <summary>
-    /// Whether partitions hear of the end of their transaction at once, and not only with <see cref="DeliverMarkers"/>.
+    /// Whether transaction markers reach the partitions immediately. If false, call <see cref="DeliverMarkers"/>.
     /// </summary>
     public bool DeliversAtOnce { get; set; } = true;
 
@@ -88,7 +88,7 @@ internal sealed class TransactionHarness
         return (TResponse?)response.Response;
     }
 
-    /// <summary>Lets the partitions hear of what has ended so far.</summary>
+    /// <summary>Writes all pending transaction markers to the partitions.</summary>
     public void DeliverMarkers()
     {
         while (_calls.Count > 0)

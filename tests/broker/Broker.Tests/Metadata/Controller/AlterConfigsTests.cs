@@ -38,7 +38,7 @@ public sealed class AlterConfigsTests
         Assert.Equal(
             "delete", Alter(Topic, ("cleanup.policy", Append, "delete")).Image.ConfigOf(Topic)["cleanup.policy"]);
         Assert.Equal("", Alter(Topic, ("cleanup.policy", Subtract, "delete")).Image.ConfigOf(Topic)["cleanup.policy"]);
-        // What is not set begins with the default.
+        // Appending to an unset list starts from its default value.
         var (error, image) = Alter(ConfigResource.AllBrokers, ("log.cleanup.policy", Append, "compact"));
         Assert.Equal(
             (ErrorCode.None, "delete,compact"),
@@ -151,7 +151,7 @@ public sealed class AlterConfigsTests
             new FeatureLevelRecord { Name = Features.EligibleLeadersName, FeatureLevel = 1 },
             Images.Config(ConfigResource.AllBrokers, "min.insync.replicas", "2"));
         Assert.Equal(expected, Error(AlterConfigsDecision.Decide(image, request, Decisions.Context())));
-        // The older form would take away what it does not name.
+        // The legacy AlterConfigs request is rejected too, because it would delete the settings that it omits.
         var replacing = new AlterConfigsRequest
         {
             Resources = [new() { ResourceType = (sbyte)ConfigResourceType.Broker, ResourceName = "", Configs = [] }]

@@ -72,6 +72,8 @@ public sealed class ClusterBootstrapTests
         {
             var decision = NodeIdDecision.Decide(image, NodeIdDecision.Request(directory), context);
             image = image.Apply([.. decision.Records]);
+
+            // The response carries the assigned node id in its BrokerEpoch field.
             return ((BrokerRegistrationResponse)decision.Response).BrokerEpoch;
         }
     }

@@ -28,7 +28,7 @@ public sealed class ControllerActorTests : TestKit
     {
         var reply = Ask(Create("orders"));
         await _log.AppendedAsync();
-        // A rejection overtakes nothing: it waits for what it was decided on.
+        // A rejection also waits, until the state on which it was decided has been committed.
         var second = Ask(Create("orders"));
         await IdentifyAsync();
         Assert.False(reply.IsCompleted);
@@ -199,7 +199,7 @@ public sealed class ControllerActorTests : TestKit
     /// <summary>Returns when the controller has handled all that it was sent before.</summary>
     private Task<ActorIdentity> IdentifyAsync() => _controller.Ask<ActorIdentity>(new Identify(null), Wait.Timeout);
 
-    /// <summary>The image after the first so many appended batches, as the store would have it.</summary>
+    /// <summary>Builds the image that results from committing the first <paramref name="batches"/> batches.</summary>
     private MetadataImage Commit(int batches = int.MaxValue) =>
         _log.Batches.Take(batches).Aggregate(OneBroker, (image, records) => image.Apply([.. records]));
 
@@ -221,7 +221,7 @@ public sealed class ControllerActorTests : TestKit
             Lines.Enqueue(formatter(state, exception));
     }
 
-    /// <summary>Takes everything, commits nothing by itself.</summary>
+    /// <summary>A fake log that records appends. It never commits; the tests send the committed image.</summary>
     private sealed class ScriptedLog(long endOffset) : IMetadataLog
     {
         private readonly SemaphoreSlim _appended = new(0);

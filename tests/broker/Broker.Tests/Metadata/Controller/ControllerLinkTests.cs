@@ -11,8 +11,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Metadata.Controller;
 
 /// <summary>
-/// A node's requests to the controller on another one: the link that asks, the gateway that responds, and the bytes
-/// between them.
+/// Tests requests to a controller on another node: the sending link, the receiving gateway, and their wire format.
 /// </summary>
 public sealed class ControllerLinkTests : TestKit
 {
@@ -47,7 +46,7 @@ public sealed class ControllerLinkTests : TestKit
         _remoteStore.Apply(
             [new ProducerIdsRecord { NextProducerId = 1000 }], lastOffset: 5, epoch: 1, isSnapshot: false);
         decide.Reply.SetResult(new AllocateProducerIdsResponse { ProducerIdStart = 0, ProducerIdLen = 1000 });
-        // The link has the response when it serves this, which it was sent later.
+        // A round trip through the link's mailbox lets it process the messages that it has already received.
         await _link.Ask<ActorIdentity>(new Identify(1), Wait.Timeout);
         Assert.False(response.IsCompleted);
         _localStore.Apply(
@@ -143,7 +142,7 @@ public sealed class ControllerLinkTests : TestKit
         {
             var bytes = serializer.ToBinary(message);
             Assert.Equal((manifest, hex), (serializer.Manifest(message), Convert.ToHexString(bytes)));
-            // What a later version adds at the end is passed over.
+            // Trailing bytes, which a later version may add, are ignored.
             Assert.Equal(
                 hex, Convert.ToHexString(serializer.ToBinary(serializer.FromBinary([.. bytes, 1, 2], manifest))));
             Assert.Throws<System.Runtime.Serialization.SerializationException>(

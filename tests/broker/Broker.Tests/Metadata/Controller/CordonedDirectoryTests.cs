@@ -7,7 +7,7 @@ using Milena.Settings;
 namespace Milena.Broker.Tests.Metadata.Controller;
 
 /// <summary>
-/// What brokers tell of log directories that take no new replica, and where new replicas go then (KIP-1066).
+/// Tests cordoned log directories, which accept no new replicas (KIP-1066): their reporting, and replica placement.
 /// </summary>
 public sealed class CordonedDirectoryTests
 {
@@ -23,7 +23,7 @@ public sealed class CordonedDirectoryTests
         Assert.Equal([FirstOf2], image.Brokers[2].CordonedDirectories.AsEnumerable());
         Assert.False(image.Brokers[2].IsCordoned);
         Assert.Equal(image.Offset, SendHeartbeat(image, 2, FirstOf2).Offset);
-        // A beat that does not speak of it, as when a broker leaves, changes nothing.
+        // A heartbeat that omits CordonedLogDirs, as that of a leaving broker does, changes nothing.
         var silent = new BrokerHeartbeatRequest { BrokerId = 2, BrokerEpoch = image.Brokers[2].Epoch };
         Assert.Empty(BrokerHeartbeatDecision.Decide(image, silent, Decisions.Context()).Records);
         image = SendHeartbeat(image, 2, SecondOf2, FirstOf2);
@@ -165,7 +165,7 @@ public sealed class CordonedDirectoryTests
                 partition => string.Join(',', partition.Replicas.Order())));
     }
 
-    /// <summary>Brokers 1 to 3 at the highest level; the second has two directories.</summary>
+    /// <summary>Brokers 1 to 3 at the latest metadata version. Broker 2 has two log directories.</summary>
     private static MetadataImage Brokers() => Images.WithBrokers((1, null), (2, null), (3, null)).Apply(
         new FeatureLevelRecord { Name = Features.MetadataVersionName, FeatureLevel = Features.MetadataVersion },
         new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2, SecondOf2] });

@@ -5,7 +5,7 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 
 internal static class Decisions
 {
-    /// <summary>Its random numbers and ids are the same in each run.</summary>
+    /// <summary>Creates a controller context with deterministic random numbers and ids.</summary>
     public static ControllerContext Context(StaticSettings? settings = null)
     {
         var random = new Random(1);

@@ -39,17 +39,17 @@ public sealed class DelegationTokenTests
     [Fact]
     public void A_token_is_renewed_up_to_its_lifetime_is_found_in_a_snapshot_and_is_removed_when_it_has_expired()
     {
-        var made = ApplyDecision<CreateDelegationTokenResponse>(
+        var created = ApplyDecision<CreateDelegationTokenResponse>(
             TokenDecisions.Create(_image, Request, CreateContextAt(0)));
-        var id = Encoding.UTF8.GetBytes(made.TokenId);
-        Assert.Equal((Day, 2 * Day), (made.ExpiryTimestampMs, made.MaxTimestampMs));
+        var id = Encoding.UTF8.GetBytes(created.TokenId);
+        Assert.Equal((Day, 2 * Day), (created.ExpiryTimestampMs, created.MaxTimestampMs));
         Assert.Equal((ErrorCode.None, Day + 5), Renew(at: 5, long.MaxValue));
         Assert.Equal((ErrorCode.None, 2 * Day), Renew(at: Day + 4, -1));
         var shortened = TokenDecisions.Expire(
             _image, new() { Hmac = id, ExpiryTimePeriodMs = 10 }, CreateContextAt(Day + 10));
         Assert.Equal(Day + 20, ApplyDecision<ExpireDelegationTokenResponse>(shortened).ExpiryTimestampMs);
 
-        var restored = Images.Of([.. ImageRecords.Of(_image)]).Access.Tokens[made.TokenId];
+        var restored = Images.Of([.. ImageRecords.Of(_image)]).Access.Tokens[created.TokenId];
         Assert.Equal(
             ("User:alice", "User:admin", "User:bob", Day + 20, 2 * Day),
             (restored.Owner, restored.Requester, Assert.Single(restored.Renewers), restored.ExpiryMs, restored.MaxMs));

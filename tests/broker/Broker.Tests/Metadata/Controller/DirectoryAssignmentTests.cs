@@ -33,7 +33,7 @@ public sealed class DirectoryAssignmentTests
         var partition = image.FindTopic("orders")!.Partitions[0];
         Assert.Equal([3, 2, 1], partition.Replicas.AsEnumerable());
         Assert.Equal([OnlyOf3, FirstOf2, OnlyOf1], partition.Directories.AsEnumerable());
-        var joined = new AlterPartitionRequest
+        var expandIsr = new AlterPartitionRequest
         {
             BrokerId = 1,
             Topics =
@@ -45,8 +45,8 @@ public sealed class DirectoryAssignmentTests
                 },
             ],
         };
-        joined.BrokerEpoch = image.Brokers[1].Epoch;
-        image = image.Apply([.. AlterPartitionDecision.Decide(image, joined, Decisions.Context()).Records]);
+        expandIsr.BrokerEpoch = image.Brokers[1].Epoch;
+        image = image.Apply([.. AlterPartitionDecision.Decide(image, expandIsr, Decisions.Context()).Records]);
         Assert.Equal([OnlyOf3, FirstOf2], image.FindTopic("orders")!.Partitions[0].Directories.AsEnumerable());
     }
 
@@ -59,15 +59,15 @@ public sealed class DirectoryAssignmentTests
             [SecondOf2, FirstOf2, DirectoryIds.Unassigned],
             image.FindTopic("orders")!.Partitions.Select(partition => partition.DirectoryOf(2)));
         Assert.Equal([(1, 0, "1,2"), (2, 0, "2,1"), (1, 0, "1")], DescribeLeaders(image));
-        var again = image.FindTopic("orders")!.Partitions[0].PartitionEpoch;
+        var epochBeforeRepeat = image.FindTopic("orders")!.Partitions[0].PartitionEpoch;
         Assign(ref image, 2, (SecondOf2, 0));
-        Assert.Equal(again, image.FindTopic("orders")!.Partitions[0].PartitionEpoch);
+        Assert.Equal(epochBeforeRepeat, image.FindTopic("orders")!.Partitions[0].PartitionEpoch);
     }
 
     [Fact]
     public void An_unclean_election_gives_up_what_lay_in_directories_that_are_gone_everywhere()
     {
-        var gone = new Guid(9, 9, 0, new byte[8]);
+        var lostDirectory = new Guid(9, 9, 0, new byte[8]);
         var image = Brokers().Apply(
             Images.Topic("orders", Images.Orders),
             Lost(0, 1, 3),
@@ -84,14 +84,14 @@ public sealed class DirectoryAssignmentTests
             ((ElectLeadersResponse)decision.Response).ReplicaElectionResults[0].PartitionResult.Select(
                 result => result.ErrorCode));
         var partition = image.Apply([.. decision.Records]).FindTopic("orders")!.Partitions[0];
-        Assert.Equal((1, OnlyOf1, gone), (partition.Leader, partition.DirectoryOf(1), partition.DirectoryOf(3)));
+        Assert.Equal((1, OnlyOf1, lostDirectory), (partition.Leader, partition.DirectoryOf(1), partition.DirectoryOf(3)));
         Assert.Equal([1], partition.Isr.AsEnumerable());
 
         PartitionRecord Lost(int index, params int[] replicas)
         {
             var record = Images.Partition(Images.Orders, index, replicas);
             record.Leader = PartitionRegistration.NoLeader;
-            record.Directories = [gone, gone];
+            record.Directories = [lostDirectory, lostDirectory];
             return record;
         }
     }
@@ -129,7 +129,7 @@ public sealed class DirectoryAssignmentTests
         Assert.Empty(
             BrokerHeartbeatDecision.Decide(
                 image, new() { BrokerId = 2, OfflineLogDirs = [SecondOf2] }, Decisions.Context()).Records);
-        var back = new AlterPartitionRequest
+        var rejoinIsr = new AlterPartitionRequest
         {
             BrokerId = 1,
             BrokerEpoch = image.Brokers[1].Epoch,
@@ -151,7 +151,7 @@ public sealed class DirectoryAssignmentTests
                 }
             ],
         };
-        var response = (AlterPartitionResponse)AlterPartitionDecision.Decide(image, back, Decisions.Context()).Response;
+        var response = (AlterPartitionResponse)AlterPartitionDecision.Decide(image, rejoinIsr, Decisions.Context()).Response;
         Assert.Equal(ErrorCode.IneligibleReplica, response.Topics[0].Partitions[0].ErrorCode);
     }
 
@@ -162,7 +162,7 @@ public sealed class DirectoryAssignmentTests
             .Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 1, Isr = [2] });
         SendHeartbeat(ref image, 2, SecondOf2);
         Assert.Equal([(1, 0, "1,2"), (-1, 1, "2"), (1, 0, "1")], DescribeLeaders(image));
-        // Another broker's coming is no reason to elect it, nor is its own without the directory.
+        // Broker 2 is not elected when it returns without the failed directory.
         image = image.Apply(
             Images.Broker(2, fenced: true), new BrokerRegistrationChangeRecord { BrokerId = 2, LogDirs = [FirstOf2] });
         SendHeartbeat(ref image, 2);
@@ -202,8 +202,8 @@ public sealed class DirectoryAssignmentTests
     }
 
     /// <summary>
-    /// Broker 2 is started again without the directory that failed, having closed the other one, and copies from broker
-    /// 1.
+    /// Broker 2 shuts down cleanly and restarts without its failed directory. Its replica starts empty in the other
+    /// directory, and must copy from broker 1.
     /// </summary>
     [Fact]
     public void A_replica_that_restarts_is_not_eligible()
@@ -238,7 +238,7 @@ public sealed class DirectoryAssignmentTests
         Images.Partition(Images.Orders, 1, 2, 1),
         Images.Partition(Images.Orders, 2, 1));
 
-    /// <summary>The first partition lies in the second broker's first directory, and so on.</summary>
+    /// <summary>Broker 2 holds partition 0 in its first directory, and partition 1 in its second.</summary>
     private static MetadataImage CreateAssignedImage()
     {
         var image = Topics();

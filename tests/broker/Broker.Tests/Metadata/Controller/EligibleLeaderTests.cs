@@ -6,7 +6,9 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Metadata.Controller;
 
 /// <summary>
-/// Replicas that hold everything committed though they are not in sync (KIP-966). Two of three have to be in sync.
+/// Tests eligible leader replicas (ELR, KIP-966): replicas outside the ISR that still hold all committed records.
+/// The partition has three replicas and <c>min.insync.replicas=2</c>. Expected states list the ISR, the ELR, the last
+/// known ELR, and the leader with its epoch; "-" is an empty set.
 /// </summary>
 public sealed class EligibleLeaderTests
 {
@@ -90,7 +92,7 @@ public sealed class EligibleLeaderTests
     public void A_broker_that_closed_its_logs_and_comes_back_without_one_of_their_directories_is_not_eligible()
     {
         FenceAll();
-        Register(2, previousEpoch: 32, isEmptied: true);
+        Register(2, previousEpoch: 32, hasWipedDisk: true);
         Assert.Equal("isr - elr 1 last 1 leader -1/1", State);
     }
 
@@ -129,7 +131,7 @@ public sealed class EligibleLeaderTests
         Unfence(third);
         Assert.Equal($"isr {third} elr - last - leader {third}", State[..State.IndexOf('/')]);
         Assert.Equal(1, Partition.LeaderRecoveryState);
-        // It has recovered when it says who else is in sync.
+        // The leader's next AlterPartition request ends the recovery state.
         AlterIsr(third, second);
         Assert.Equal(0, Partition.LeaderRecoveryState);
     }
@@ -209,7 +211,7 @@ public sealed class EligibleLeaderTests
             Register(1, previousEpoch: -1);
         }
 
-        Assert.Equal(expected, Register(2, previousEpoch: -1, isEmptied: true));
+        Assert.Equal(expected, Register(2, previousEpoch: -1, hasWipedDisk: true));
     }
 
     [Fact]
@@ -266,7 +268,8 @@ public sealed class EligibleLeaderTests
         Apply(BrokerHeartbeatDecision.Decide(_image, request, Decisions.Context()));
     }
 
-    private ErrorCode Register(int broker, long previousEpoch, bool isEmptied = false)
+    /// <summary>Restarts a broker. The shutdown counts as clean if the previous epoch is the registered one.</summary>
+    private ErrorCode Register(int broker, long previousEpoch, bool hasWipedDisk = false)
     {
         var request = new BrokerRegistrationRequest
         {
@@ -274,7 +277,7 @@ public sealed class EligibleLeaderTests
             ClusterId = "cluster",
             IncarnationId = Guid.NewGuid(),
             PreviousBrokerEpoch = previousEpoch,
-            LogDirs = isEmptied ? [Images.Payments] : [.. _image.Brokers[broker].LogDirectories],
+            LogDirs = hasWipedDisk ? [Images.Payments] : [.. _image.Brokers[broker].LogDirectories],
             Features = [new() { Name = Features.EligibleLeadersName, MaxSupportedVersion = 1 }],
         };
         var decision = RegisterBrokerDecision.Decide(

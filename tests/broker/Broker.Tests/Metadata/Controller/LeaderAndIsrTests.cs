@@ -8,6 +8,8 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 public sealed class LeaderAndIsrTests
 {
     private const long EpochOf3 = 33;
+    private const sbyte PreferredElection = 0;
+    private const sbyte UncleanElection = 1;
 
     private readonly MetadataImage _image = Images.Of(
         Images.Broker(1, epoch: 31),
@@ -101,13 +103,13 @@ public sealed class LeaderAndIsrTests
         var image = _image.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 });
         Assert.Equal(
             [(0, ErrorCode.None), (1, ErrorCode.ElectionNotNeeded), (7, ErrorCode.UnknownTopicOrPartition)],
-            Elect(ref image, 0, 0, 1, 7));
+            Elect(ref image, PreferredElection, 0, 1, 7));
         Assert.Equal(
             (1, 2),
             (image.FindTopic("orders")!.Partitions[0].Leader, image.FindTopic("orders")!.Partitions[0].LeaderEpoch));
         image = image.Apply(
             new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2, Isr = [2, 3] });
-        Assert.Equal([(0, ErrorCode.PreferredLeaderNotAvailable)], Elect(ref image, 0, 0));
+        Assert.Equal([(0, ErrorCode.PreferredLeaderNotAvailable)], Elect(ref image, PreferredElection, 0));
     }
 
     [Fact]
@@ -128,12 +130,12 @@ public sealed class LeaderAndIsrTests
                 Leader = PartitionRegistration.NoLeader,
                 Isr = [1],
             });
-        Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Elect(ref image, 1, 0, 1));
+        Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.None)], Elect(ref image, UncleanElection, 0, 1));
         var first = image.FindTopic("orders")!.Partitions[0];
         var second = image.FindTopic("orders")!.Partitions[1];
         Assert.Equal((1, "1", 1), (first.Leader, string.Join(',', first.Isr), (int)first.LeaderRecoveryState));
         Assert.Equal((1, "1", 0), (second.Leader, string.Join(',', second.Isr), (int)second.LeaderRecoveryState));
-        Assert.Equal([(0, ErrorCode.ElectionNotNeeded)], Elect(ref image, 1, 0));
+        Assert.Equal([(0, ErrorCode.ElectionNotNeeded)], Elect(ref image, UncleanElection, 0));
     }
 
     [Fact]

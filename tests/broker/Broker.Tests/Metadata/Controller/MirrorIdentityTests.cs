@@ -9,6 +9,10 @@ using Milena.Wire;
 
 namespace Milena.Broker.Tests.Metadata.Controller;
 
+/// <summary>
+/// A mirror cluster must not reuse the producer ids or leader epochs of its source. It therefore allocates producer ids
+/// from its own range, called a slot, and keeps its leader epochs above those of the source.
+/// </summary>
 public sealed class MirrorIdentityTests
 {
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, TestProfile.IsNightly ? 500 : 20)];
@@ -171,7 +175,7 @@ public sealed class MirrorIdentityTests
             });
         }
 
-        /// <param name="isEarlierVersion">Whether the metadata is left as a version without slots stored it.</param>
+        /// <param name="isEarlierVersion">Whether to store the metadata like a version that had no slots.</param>
         public void Follow(Site source, bool isEarlierVersion)
         {
             Start(source._context.ClusterId);

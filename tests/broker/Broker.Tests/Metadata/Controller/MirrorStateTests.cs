@@ -29,9 +29,9 @@ public sealed class MirrorStateTests
         StartWithTopic(partitions: 1);
         Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Switched));
         AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }] });
-        var seen = Orders;
+        var staleState = Orders;
         AlterMirror(MirrorAction.Switch, new() { Topics = [new() { Name = "orders" }], IsFinal = true });
-        Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(seen, MirrorState.Following));
+        Assert.Equal(ErrorCode.InvalidUpdateVersion, Move(staleState, MirrorState.Following));
         Assert.Equal(ErrorCode.InvalidRequest, Move(Orders, MirrorState.Following));
         Assert.Equal((MirrorState.Sealing, true), (Orders.State, Orders.IsReadOnly));
     }
@@ -47,7 +47,7 @@ public sealed class MirrorStateTests
         Assert.Equal(ErrorCode.None, Move(Orders, MirrorState.Switched, ends));
         AlterMirror(MirrorAction.Pause, new());
 
-        // Encoding fails for a value that is too long.
+        // Describe encodes every record, so it would throw if the offsets made a value too long.
         Assert.NotEmpty(_image.Describe());
         _image = Images.Of([.. ImageRecords.Of(_image)]);
         Assert.Equal(("orders", MirrorState.Switched, true), (Orders.Name, Orders.State, Orders.IsPaused));

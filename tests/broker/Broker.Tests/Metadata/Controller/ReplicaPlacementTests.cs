@@ -21,17 +21,17 @@ public sealed class ReplicaPlacementTests
             Assert.Equal(rounds * brokers.Count, placed.Length);
             Assert.All(
                 placed, replicas => Assert.Equal((factor, factor), (replicas.Length, replicas.Distinct().Count())));
-            // As many partitions as brokers, or a multiple of it: every broker leads and holds the same number.
-            var what = $"seed {seed}: {racks} racks of {perRack}, factor {factor}, {rounds} rounds";
+            // The partition count is a multiple of the broker count, so every broker leads equally many partitions.
+            var scenario = $"seed {seed}: {racks} racks of {perRack}, factor {factor}, {rounds} rounds";
             Assert.True(
-                brokers.Keys.All(id => placed.Count(replicas => replicas[0] == id) == rounds), $"Leaders of {what}.");
+                brokers.Keys.All(id => placed.Count(replicas => replicas[0] == id) == rounds), $"Leaders of {scenario}.");
             Assert.True(
                 placed.All(
                     replicas => replicas.Select(id => brokers[id].Rack).Distinct().Count() == Math.Min(racks, factor)),
-                $"Racks of {what}.");
-            var held = brokers.Keys.Select(id => placed.Count(replicas => replicas.Contains(id))).ToList();
-            // Racks that are served first cost some evenness; the bound is what was observed over all these seeds.
-            Assert.True(held.Max() - held.Min() <= 2 * rounds, $"Replicas of {what}: {string.Join(' ', held)}");
+                $"Racks of {scenario}.");
+            var replicaCounts = brokers.Keys.Select(id => placed.Count(replicas => replicas.Contains(id))).ToList();
+            // Rack spread takes priority over even replica counts. The bound is the worst case of these seeds.
+            Assert.True(replicaCounts.Max() - replicaCounts.Min() <= 2 * rounds, $"Replicas of {scenario}: {string.Join(' ', replicaCounts)}");
         }
     }
 

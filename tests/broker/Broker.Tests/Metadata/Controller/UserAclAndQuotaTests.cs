@@ -78,6 +78,8 @@ public sealed class UserAclAndQuotaTests
     [Fact]
     public void Rules_are_removed_by_filters_that_may_overlap()
     {
+        // Protocol codes: 1 means "any" in every filter field. Resource type 2 is a topic, and 99 is invalid.
+        // Pattern type 2 is "match", 3 is "literal", and 4 is "prefixed".
         var image = ApplyToEmptyImage(
             CreateAclsDecision.Decide(
                 MetadataImage.Empty,
@@ -160,7 +162,7 @@ public sealed class UserAclAndQuotaTests
     [Fact]
     public void All_are_refused_while_a_broker_runs_a_version_that_cannot_read_them()
     {
-        // The oldest release registers this one feature of those that there are now.
+        // Like brokers of the oldest release, these brokers register only the metadata.version feature.
         var image = Images.Of(Images.Broker(1), Images.Broker(2));
         IRequestMessage[] requests =
         [
@@ -235,6 +237,7 @@ public sealed class UserAclAndQuotaTests
             SaltedPassword = ScramCredential.SaltedPassword(hash, "secret", Salt, iterations),
         };
 
+    /// <summary>An ACL that allows alice to read a topic. The default pattern type is "literal".</summary>
     private static CreateAclsRequest.AclCreation Rule(string topic, sbyte pattern = 3) => new()
     {
         ResourceType = 2,

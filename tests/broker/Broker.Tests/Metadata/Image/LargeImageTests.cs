@@ -11,8 +11,8 @@ using Xunit.Abstractions;
 namespace Milena.Broker.Tests.Metadata.Image;
 
 /// <summary>
-/// A cluster of 100,000 partitions with three replicas each: what its image costs. The numbers are printed, the bounds
-/// are loose.
+/// Measures the cost of a metadata image with 100,000 partitions of three replicas each. The test prints the
+/// measurements, and asserts only loose bounds.
 /// </summary>
 /// <remarks>It measures the memory of the whole process, so no other test runs beside it.</remarks>
 [Collection(nameof(LargeImageTests))]
@@ -23,8 +23,8 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
     private const int PartitionsPerTopic = 100;
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-metadata-").FullName;
 
-    // Holds the only reference to an image. A task's result would stay on the stack of unoptimized code, and be weighed
-    // with the next image.
+    // Holds the only reference to the image. In unoptimized code, an image returned from a task would stay referenced
+    // from the stack, and would inflate the next memory measurement.
     private readonly Storing _listener = new();
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
@@ -47,7 +47,7 @@ public sealed class LargeImageTests(ITestOutputHelper output) : IDiskErrorSink, 
         var image = _listener.Image;
         var bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
         output.WriteLine($"image {bytes / 1e6:F1} MB, {bytes / (Topics * PartitionsPerTopic)} bytes a partition");
-        // No lower bound: what earlier tests have left may be freed between the two weighings.
+        // There is no lower bound, because memory from earlier tests may be freed between the two measurements.
         Assert.True(bytes < 40_000_000, $"{bytes} bytes");
 
         var small = Images.Of([.. Decisions(topics: 10).SelectMany(records => records)]);

@@ -33,10 +33,10 @@ public sealed class MetadataDeltaTests
         Assert.Equal([1, 2, 3], shrunk.Replicas.AsEnumerable());
         Assert.Equal((1, 0, 1), (shrunk.Leader, shrunk.LeaderEpoch, shrunk.PartitionEpoch));
 
-        var led = OneTopic.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 })
+        var withNewLeader = OneTopic.Apply(new PartitionChangeRecord { TopicId = Images.Orders, PartitionId = 0, Leader = 2 })
             .FindTopic("orders")!.Find(0)!;
-        Assert.Equal((2, 1, 1), (led.Leader, led.LeaderEpoch, led.PartitionEpoch));
-        Assert.Equal([1, 2, 3], led.Isr.AsEnumerable());
+        Assert.Equal((2, 1, 1), (withNewLeader.Leader, withNewLeader.LeaderEpoch, withNewLeader.PartitionEpoch));
+        Assert.Equal([1, 2, 3], withNewLeader.Isr.AsEnumerable());
     }
 
     [Fact]
@@ -165,6 +165,8 @@ public sealed class MetadataDeltaTests
         var known = MetadataRecords.Encode(new NoOpRecord());
         Assert.True(MetadataRecords.TryDecode(known, out var record));
         Assert.IsType<NoOpRecord>(record);
+
+        // An encoded record starts with the frame version (1), the record type and the record version.
         Assert.False(MetadataRecords.TryDecode(new byte[] { 1, 120, 0, 0 }, out _));
         Assert.False(MetadataRecords.TryDecode(new byte[] { 1, (byte)NoOpRecord.ApiKey, 9, 0 }, out _));
         Assert.False(MetadataRecords.TryDecode(new byte[] { 2, (byte)NoOpRecord.ApiKey, 0, 0 }, out _));

@@ -75,10 +75,10 @@ public sealed class MetadataLogCommitTests
                 Assert.True(
                     states[latest.Offset] == latest.Describe(),
                     $"Seed {seed}, life {life}: offset {latest.Offset} is another image than before.");
-                var left = random.Next(1, 40);
+                var operationsUntilCrash = random.Next(1, 40);
                 fixture.Disk.Fault = (operation, _) =>
                 {
-                    if (operation is DiskOperation.Write or DiskOperation.Sync && Interlocked.Decrement(ref left) < 0)
+                    if (operation is DiskOperation.Write or DiskOperation.Sync && Interlocked.Decrement(ref operationsUntilCrash) < 0)
                     {
                         throw new IOException("The machine is gone.");
                     }
@@ -95,15 +95,15 @@ public sealed class MetadataLogCommitTests
                 }
                 catch (Exception e) when (e is LogIOException or NotControllerException)
                 {
-                    // The machine died in this append; what it had promised before is looked for after the restart.
+                    // The simulated crash interrupted this append. Earlier commits are verified after the restart.
                 }
 
                 await fixture.CrashAsync(random);
-                var promised = fixture.Image.Offset;
+                var committedOffset = fixture.Image.Offset;
                 fixture.Start();
                 Assert.True(
-                    fixture.Image.Offset >= promised,
-                    $"Seed {seed}, life {life}: committed {promised}, found {fixture.Image.Offset}.");
+                    fixture.Image.Offset >= committedOffset,
+                    $"Seed {seed}, life {life}: committed {committedOffset}, found {fixture.Image.Offset}.");
                 Assert.True(
                     states.GetValueOrDefault(fixture.Image.Offset) == fixture.Image.Describe(),
                     $"Seed {seed}, life {life}: offset {fixture.Image.Offset} is no state that was decided.");
@@ -183,6 +183,8 @@ public sealed class MetadataLogCommitTests
             MetadataLogFixture.Folder, new LogSettings(), _fixture.Environment, new LogRecovery(true)))
         {
             using var builder = new RecordBatchBuilder();
+
+            // The value has frame version 1 and the unknown record type 120.
             log.Append(builder.Add(0, null, [1, 120, 0, 0]).Build(), 1);
             log.Close();
         }

@@ -28,6 +28,8 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
     public int Epoch { get; private set; } = -1;
     public Exception? LostBecause { get; private set; }
     public List<Exception> DiskErrors { get; } = [];
+
+    /// <summary>One entry per commit since the start: true for a snapshot, false for a log batch.</summary>
     public List<bool> Snapshots { get; } = [];
     public Action? BeforeCommitted { get; set; }
 
@@ -71,7 +73,7 @@ internal sealed class MetadataLogFixture : IMetadataLogListener, IDiskErrorSink
         DataDirectory.Close();
     }
 
-    /// <summary>Power loss: nothing is closed in order, and what was not synced is gone in part.</summary>
+    /// <summary>Simulates a power loss: files are not closed cleanly, and some unsynced data is lost.</summary>
     public async Task CrashAsync(Random random)
     {
         Disk.Fault = (_, _) => throw new IOException("The machine is gone.");

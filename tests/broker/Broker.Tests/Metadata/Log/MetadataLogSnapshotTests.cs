@@ -119,7 +119,7 @@ public sealed class MetadataLogSnapshotTests
         await SnapshotAfterAsync(Images.Broker(2));
         Assert.Equal((2, 0L), (Snapshots.All().Count, _fixture.Log.StartOffset));
         _fixture.Time.AdvanceMs(600);
-        // The first snapshot is now old enough to begin with: the log below it goes, it and the second stay.
+        // The first snapshot is now older than the retention time. The log before it is deleted; all snapshots stay.
         await SnapshotAfterAsync(Images.Broker(3));
         Assert.Equal((3, 1L), (Snapshots.All().Count, _fixture.Log.StartOffset));
         _fixture.Time.AdvanceMs(10_000);
@@ -139,12 +139,12 @@ public sealed class MetadataLogSnapshotTests
 
         await _fixture.StopAsync();
         _fixture.Start();
-        var grown = _fixture.Log.BytesSinceSnapshot;
-        Assert.Equal(_fixture.Disk.FileLength(LogFiles.Path(MetadataLogFixture.Folder, 0, ".log")), grown);
+        var bytesOfTwentyRecords = _fixture.Log.BytesSinceSnapshot;
+        Assert.Equal(_fixture.Disk.FileLength(LogFiles.Path(MetadataLogFixture.Folder, 0, ".log")), bytesOfTwentyRecords);
         _fixture.Log.WriteSnapshot(_fixture.Image);
         Assert.Equal(0, _fixture.Log.BytesSinceSnapshot);
         await _fixture.CommitAsync(Images.Broker(20));
-        Assert.InRange(_fixture.Log.BytesSinceSnapshot, grown / 21, grown / 19);
+        Assert.InRange(_fixture.Log.BytesSinceSnapshot, bytesOfTwentyRecords / 21, bytesOfTwentyRecords / 19);
         await _fixture.StopAsync();
         _fixture.Start();
         Assert.Equal(21, _fixture.Image.Brokers.Count);
@@ -179,10 +179,10 @@ public sealed class MetadataLogSnapshotTests
                 fixture.Start();
                 var decided = new Dictionary<long, string> { [fixture.Image.Offset] = fixture.Image.Describe() };
                 var latest = fixture.Image;
-                var left = random.Next(1, 80);
+                var operationsUntilCrash = random.Next(1, 80);
                 fixture.Disk.Fault = (_, _) =>
                 {
-                    if (Interlocked.Decrement(ref left) < 0)
+                    if (Interlocked.Decrement(ref operationsUntilCrash) < 0)
                     {
                         throw new IOException("The machine is gone.");
                     }
@@ -206,15 +206,15 @@ public sealed class MetadataLogSnapshotTests
                 }
                 catch (Exception e) when (e is IOException or NotControllerException)
                 {
-                    // The machine died here; what it had promised before is looked for after the restart.
+                    // The simulated crash happened here. Earlier commits are verified after the restart.
                 }
 
-                var promised = fixture.Image.Offset;
+                var committedOffset = fixture.Image.Offset;
                 await fixture.CrashAsync(random);
                 fixture.Start();
                 Assert.True(
-                    fixture.Image.Offset >= promised,
-                    $"Seed {seed}, life {life}: committed {promised}, found {fixture.Image.Offset}.");
+                    fixture.Image.Offset >= committedOffset,
+                    $"Seed {seed}, life {life}: committed {committedOffset}, found {fixture.Image.Offset}.");
                 Assert.True(
                     decided.GetValueOrDefault(fixture.Image.Offset) == fixture.Image.Describe(),
                     $"Seed {seed}, life {life}: offset {fixture.Image.Offset} is no state that was decided.");
@@ -223,7 +223,7 @@ public sealed class MetadataLogSnapshotTests
         }
     }
 
-    /// <summary>Five decisions, a snapshot after the second and the fourth, then a stop.</summary>
+    /// <summary>Commits five records, writes snapshots after the second and the fourth, and stops the log.</summary>
     private async Task<MetadataImage> WithTwoSnapshotsAndATailAsync()
     {
         _fixture.Start();

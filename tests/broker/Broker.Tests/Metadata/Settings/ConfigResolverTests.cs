@@ -21,7 +21,7 @@ public sealed class ConfigResolverTests
         image = image.Apply(Images.Config(ConfigResource.Broker(2), "log.retention.ms", "9"));
         Assert.Equal(("240000", ConfigSource.DynamicBroker), ResolveRetention(configs, image));
         image = image.Apply(Images.Config(ConfigResource.AllBrokers, "log.retention.ms", "5"));
-        // Of several names for one thing the finest unit wins, whatever layer it is set in.
+        // Among synonyms, the one with the finest unit wins, regardless of its source.
         Assert.Equal(("5", ConfigSource.DynamicDefaultBroker), ResolveRetention(configs, image));
         image = image.Apply(Images.Config(ConfigResource.Topic("orders"), "retention.ms", "6"));
         Assert.Equal(("6", ConfigSource.Topic), ResolveRetention(configs, image));
@@ -34,8 +34,8 @@ public sealed class ConfigResolverTests
                 new("log.retention.hours", "168", ConfigSource.Default),
             ],
             configs.Topic(image, "orders", Retention).Synonyms);
-        // As in Kafka, what stands before the setting's own name in the order of sources is not reported: here this
-        // broker's 4 minutes.
+        // As in Kafka, the synonyms above omit sources that rank before the primary name's source: here, this broker's
+        // log.retention.minutes=4.
         Assert.Equal("5", configs.TopicValue(image, "other", "retention.ms"));
     }
 

@@ -25,10 +25,10 @@ public sealed class CordonSettingTests
     [InlineData("/data/\0", "/data/\0")]
     public void What_is_no_directory_of_the_broker_is_reported_in_one_line(string value, string reported)
     {
-        var wrong = CordonedLogDirs.Check(value, Both)!;
-        Assert.StartsWith($"Invalid value {value} for configuration cordoned.log.dirs: ", wrong);
-        Assert.EndsWith($"{reported}.", wrong);
-        Assert.DoesNotContain('\n', wrong);
+        var error = CordonedLogDirs.Check(value, Both)!;
+        Assert.StartsWith($"Invalid value {value} for configuration cordoned.log.dirs: ", error);
+        Assert.EndsWith($"{reported}.", error);
+        Assert.DoesNotContain('\n', error);
     }
 
     [Theory]

@@ -69,23 +69,23 @@ public sealed class FailureTimeoutsTests
                 new FailureTimeouts(new StaticSettings(given.ToDictionary(pair => pair.Key, pair => $"{pair.Value}")));
             var quorum = QuorumSettings.From(timeouts);
             var sessionMs = timeouts.Session.TotalMilliseconds;
-            var what = string.Join(' ', given);
-            Assert.True(sessionMs >= Math.Clamp(given.GetValueOrDefault(Session), 1500, 3_600_000), what);
-            Assert.True(timeouts.ControllerContact >= timeouts.QuorumElection * 2, what);
+            var scenario = string.Join(' ', given);
+            Assert.True(sessionMs >= Math.Clamp(given.GetValueOrDefault(Session), 1500, 3_600_000), scenario);
+            Assert.True(timeouts.ControllerContact >= timeouts.QuorumElection * 2, scenario);
             Assert.True(
                 quorum.RetryBackoffMs * 4 <= quorum.FetchTimeoutMs
                     && quorum.CheckQuorumTimeoutMs > quorum.FetchTimeoutMs,
-                what);
+                scenario);
             if (timeouts.Session != FailureTimeouts.Default.Session
                 || quorum.FetchTimeoutMs > 1000
                 || quorum.ElectionTimeoutMs > 500)
             {
-                // The quorum's leader is the last to notice a cut. A follower's last request may be a whole wait old at
-                // the cut.
+                // The quorum leader is the last node to notice a network partition. When the partition begins, a
+                // follower's last fetch may already be FetchMaxWaitMs old.
                 var stopsMs = quorum.CheckQuorumTimeoutMs + timeouts.ControllerContact.TotalMilliseconds;
                 Assert.True(
                     stopsMs + quorum.FetchMaxWaitMs < Math.Min(sessionMs, timeouts.QuorumSilence.TotalMilliseconds),
-                    what);
+                    scenario);
             }
         }
     }

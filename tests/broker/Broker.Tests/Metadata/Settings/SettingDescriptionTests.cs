@@ -33,6 +33,8 @@ public sealed class SettingDescriptionTests
         Assert.All(lines.Select(line => line.Split(" | ")), cells =>
         {
             Assert.Contains(cells[0], known);
+
+            // Starts with a capital, ends with a period, and contains no second sentence.
             Assert.Matches(@"^[A-Z](?!.*\. [A-Z]).*\.$", cells[1]);
         });
     }

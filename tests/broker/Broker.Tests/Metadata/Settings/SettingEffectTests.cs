@@ -4,15 +4,16 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Metadata.Settings;
 
 /// <summary>
-/// No setting is ignored in silence. Each is listed as without effect, or has a line in <c>SettingEffects.table</c>
-/// that names the code that gives its effect. A broker setting that is the default of a topic setting has the effect of
-/// that one.
+/// Verifies that no setting is silently ignored. Each is either listed as having no effect, or has a line in
+/// <c>SettingEffects.table</c> that names the implementing code. A broker setting that only supplies the default of a
+/// topic setting is covered by the topic setting's line.
 /// </summary>
 public sealed class SettingEffectTests
 {
     private static readonly ILookup<string, string> Sources = ReadSourceFiles("src/broker", "src/foundation");
     private static readonly ILookup<string, string> Tests = ReadSourceFiles("tests/broker", "tests/cluster");
 
+    /// <summary>The table's rows: "kind name", a file name, and optionally the text to find in that file.</summary>
     private static readonly string[][] Effects = [.. File.ReadLines(
         Checkout.InProject("Broker.Tests", "Metadata/Settings/SettingEffects.table"))
         .Where(line => !line.StartsWith('#'))
@@ -42,7 +43,7 @@ public sealed class SettingEffectTests
     [Fact]
     public void Each_setting_with_an_effect_is_read()
     {
-        // The names of these three are put together from the codec.
+        // The code builds these names from the codec name, so they do not occur as literals.
         string[] composed = ["compression.gzip.level", "compression.lz4.level", "compression.zstd.level"];
         Assert.DoesNotContain(
             Effects.Select(effect => effect[0].Split(' ')[1]).Except(composed), name => !IsRead(name));
@@ -56,7 +57,7 @@ public sealed class SettingEffectTests
         Assert.DoesNotContain(SettingsWithoutEffect.All.Except(checkedAtStart), IsRead);
     }
 
-    /// <summary>The files that only list names do not count.</summary>
+    /// <summary>Whether the name occurs as a string literal, ignoring files that only list setting names.</summary>
     private static bool IsRead(string name) => Sources
         .Where(file => file.Key is not ("DynamicBrokerSettings.cs" or "BrokerSettingRules.cs" or "ListenerSettings.cs"))
         .Where(file => file.Key is not ("IdleSettings.cs" or "SettingsWithoutEffect.cs" or "ClientKeys.cs"))

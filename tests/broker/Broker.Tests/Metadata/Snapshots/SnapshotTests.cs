@@ -130,8 +130,8 @@ public sealed class SnapshotTests
         var bytes = _disk.Content(PathOf(Id));
         var start = ReadBatchHeaders(bytes)[0].SizeInBytes;
         var batch = bytes.AsSpan(start, ReadBatchHeaders(bytes)[1].SizeInBytes);
-        // The record's value is 1, 20, 0, 0 and then the count of its headers: frame version, type, version, no tagged
-        // fields.
+        // The batch ends with five bytes: frame version, record type, record version, tagged field count and header
+        // count. Replace the record type with an unknown one.
         batch[^4] = 99;
         RecordBatchHeader.SetCrc(batch);
         _disk.SetContent(PathOf(Id), bytes);
@@ -175,11 +175,11 @@ public sealed class SnapshotTests
             var disk = new FaultyDisk();
             disk.CreateFolder(Folder);
             var random = new Random(seed);
-            var left = random.Next(12);
+            var operationsUntilCrash = random.Next(12);
             disk.Fault = (_, _) =>
             {
-                left--;
-                if (left < 0)
+                operationsUntilCrash--;
+                if (operationsUntilCrash < 0)
                 {
                     throw new IOException("The machine is gone.");
                 }

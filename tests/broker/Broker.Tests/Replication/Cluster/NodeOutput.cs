@@ -8,7 +8,7 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// What a node's program log would hold: the last lines of it tell why a test failed. Safe for several threads.
+/// Captures a node's log messages, so that a failed test can show the latest ones. Thread-safe.
 /// </summary>
 internal sealed class NodeOutput : ILogger
 {
@@ -16,12 +16,12 @@ internal sealed class NodeOutput : ILogger
 
     public Recorded<string> Lines { get; } = [];
 
-    /// <summary>Takes up what the actors of a system log as warnings and errors.</summary>
+    /// <summary>Also captures the warnings and errors of an actor system.</summary>
     public void SubscribeTo(ActorSystem system)
     {
-        var ear = system.ActorOf(Props.Create(() => new Ear(this)), "ear");
-        system.EventStream.Subscribe(ear, typeof(Warning));
-        system.EventStream.Subscribe(ear, typeof(Error));
+        var listener = system.ActorOf(Props.Create(() => new Ear(this)), "ear");
+        system.EventStream.Subscribe(listener, typeof(Warning));
+        system.EventStream.Subscribe(listener, typeof(Error));
     }
 
     public bool IsEnabled(LogLevel logLevel) => true;
@@ -42,6 +42,7 @@ internal sealed class NodeOutput : ILogger
     private void Add(string line) =>
         Lines.Add(string.Create(CultureInfo.InvariantCulture, $"{TimeProvider.System.GetUtcNow():mm:ss.fff} {line}"));
 
+    /// <summary>Forwards Akka log events to a <see cref="NodeOutput"/>.</summary>
     private sealed class Ear : ReceiveActor
     {
         public Ear(NodeOutput said) => Receive<LogEvent>(entry => said.Add($"{entry.Message} {entry.Cause}"));

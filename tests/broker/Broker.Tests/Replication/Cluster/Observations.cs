@@ -6,7 +6,7 @@ using Milena.Replication;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// What clients of a cluster have received, and what must hold because of it. Safe for several threads.
+/// Records what producers and consumers have observed, and checks replication invariants against it. Thread-safe.
 /// </summary>
 internal sealed class Observations
 {
@@ -19,7 +19,7 @@ internal sealed class Observations
 
     public IReadOnlyCollection<string> Violations => _violations;
 
-    /// <summary>CommittedDataSurvives: whoever takes over holds every acknowledged record at its offset.</summary>
+    /// <summary>Checks CommittedDataSurvives: each new leader holds every acknowledged record at its offset.</summary>
     public void Watch(TestNode node) => node.Host.Directory.LeadershipChanged += replica =>
     {
         var leadership = replica.Leadership;
@@ -32,7 +32,7 @@ internal sealed class Observations
         }
     };
 
-    /// <summary>OneRecordPerOffset, of the responses to producers.</summary>
+    /// <summary>Records a produce result, and checks OneRecordPerOffset for acknowledged records.</summary>
     public void Appended(TopicPartition partition, in AppendOutcome outcome, IReadOnlyList<long> ids)
     {
         for (var i = 0; outcome.Error == ErrorCode.None && i < ids.Count; i++)
@@ -41,7 +41,7 @@ internal sealed class Observations
         }
     }
 
-    /// <summary>OneRecordPerOffset, of what consumers have read from any broker at any time.</summary>
+    /// <summary>Consumes a partition from its leader, and checks OneRecordPerOffset against earlier reads.</summary>
     public async Task ConsumeAsync(TestNode node, TopicPartition partition)
     {
         if (node.Find(partition) is not { Leadership.IsLeader: true } replica)
@@ -94,7 +94,7 @@ internal sealed class Observations
         }
     }
 
-    /// <summary>MonotonicHighWatermark, for as long as a broker runs.</summary>
+    /// <summary>Checks MonotonicHighWatermark: a running broker's high watermark never decreases.</summary>
     public void CheckHighWatermark(TestNode node, TopicPartition partition)
     {
         if (node.Find(partition) is not { } replica)
@@ -122,20 +122,20 @@ internal sealed class Observations
     private void Check(
         Replica replica, List<(long Offset, long Id)> acknowledged, List<(long Offset, long Id)> consumed, string who)
     {
-        var held = Decode(TestCluster.Bytes(replica)).ToDictionary(record => record.Offset, record => record.Id);
+        var idsByOffset = Decode(TestCluster.Bytes(replica)).ToDictionary(record => record.Offset, record => record.Id);
         foreach (var (offset, id) in acknowledged)
         {
-            if (!held.TryGetValue(offset, out var there) || there != id)
+            if (!idsByOffset.TryGetValue(offset, out var storedId) || storedId != id)
             {
                 _violations.Enqueue(
-                    $"{who} does not hold record {id} of {replica.TopicPartition}, which was acknowledged at {offset}: it has {(held.ContainsKey(offset) ? there : "nothing")} there, and ends at {replica.Log.LogEndOffset}.");
+                    $"{who} does not hold record {id} of {replica.TopicPartition}, which was acknowledged at {offset}: it has {(idsByOffset.ContainsKey(offset) ? storedId : "nothing")} there, and ends at {replica.Log.LogEndOffset}.");
                 return;
             }
         }
 
         foreach (var (offset, id) in consumed)
         {
-            if (!held.TryGetValue(offset, out var there) || there != id)
+            if (!idsByOffset.TryGetValue(offset, out var storedId) || storedId != id)
             {
                 _violations.Enqueue(
                     $"{who} does not hold record {id} of {replica.TopicPartition}, which was consumed at {offset}.");

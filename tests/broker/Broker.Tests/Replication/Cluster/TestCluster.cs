@@ -6,14 +6,14 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Three brokers in one process, on disks, a network and a controller of the test's.</summary>
+/// <summary>Three brokers in one process, with simulated disks, network and controller.</summary>
 internal sealed class TestCluster : IAsyncDisposable
 {
     public const string Topic = "orders";
 
     /// <summary>
-    /// A producer's pause between attempts. Some rejections end by time alone, such as those for a gap in its sequence
-    /// numbers.
+    /// The delay between produce attempts. Some errors, such as a sequence number gap, clear with time alone, without
+    /// any change that could be awaited.
     /// </summary>
     private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(500);
 
@@ -26,12 +26,12 @@ internal sealed class TestCluster : IAsyncDisposable
     public int Directories { get; set; } = 1;
 
     /// <summary>
-    /// What a broker measures time by from its next start on; by the system's clock where there is none.
+    /// The clock that each broker uses at its next start. Brokers without an entry use the system clock.
     /// </summary>
     public Dictionary<int, TimeProvider> Clocks { get; } = [];
 
     /// <summary>
-    /// Done at a broker's next starts between the loading of its logs and its first look at the metadata.
+    /// A callback that runs at each broker start, after the logs are loaded and before the metadata is applied.
     /// </summary>
     public Action? Loaded { get; set; }
 
@@ -51,8 +51,8 @@ internal sealed class TestCluster : IAsyncDisposable
         Settings = new StaticSettings(new Dictionary<string, string>
         {
             ["min.insync.replicas"] = "2",
-            // No stall of the machine removes a follower from the ISR. Tests fence a broker, move a clock, or set these
-            // themselves.
+            // Long timeouts, so that a stalled test machine does not shrink the ISR. To shrink it, a test fences a
+            // broker, advances a fake clock, or overrides these settings.
             ["replica.lag.time.max.ms"] = "600000",
             ["broker.session.timeout.ms"] = "300000",
             ["replica.fetch.wait.max.ms"] = "50",
@@ -82,9 +82,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public Dictionary<int, TestNode> Nodes { get; } = [];
 
-    /// <summary>Three brokers, and one topic on all of them whose partitions are led in turn.</summary>
+    /// <summary>Starts three brokers and creates one topic with three replicas and round-robin leaders.</summary>
     /// <param name="directories">How many log directories each broker has.</param>
-    /// <param name="clockOfFirst">What broker 1 measures time by.</param>
+    /// <param name="clockOfFirst">The clock of broker 1.</param>
     /// <param name="keepsEligibleLeaders">
     /// Whether replicas that left an ISR below the minimum are remembered (KIP-966).
     /// </param>
@@ -113,7 +113,8 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Broker 1 leads in epoch 1, cut off from the others; of its two records the first, of epoch 0, is committed.
+    /// Starts a cluster in which broker 1 leads in epoch 1 and is isolated from its followers. It has one committed
+    /// record from epoch 0, and one uncommitted record.
     /// </summary>
     public static async Task<TestCluster> WithUncommittedAsync(TimeProvider? clockOfFirst = null)
     {
@@ -159,8 +160,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public FaultyDisk DiskOf(int id) => _disks[id];
 
     /// <summary>
-    /// The node ends as by SIGKILL; with <paramref name="losesPower"/> as its machine does, and what it had not flushed
-    /// may be gone.
+    /// Kills the node like SIGKILL. With <paramref name="losesPower"/>, unflushed data may also be lost.
     /// </summary>
     public async Task CrashAsync(int id, bool losesPower)
     {
@@ -175,8 +175,7 @@ internal sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// All nodes lose power. The controller notices that of <paramref name="last"/> last, and so keeps it as the next
-    /// leader.
+    /// Simulates a power loss on all nodes. The broker <paramref name="last"/> is fenced last, so it will lead next.
     /// </summary>
     public async Task CutPowerAsync(int last)
     {
@@ -194,7 +193,7 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>What the controller says the partition's leader is.</summary>
     public TestNode? LeaderOf(TopicPartition partition) => Nodes.GetValueOrDefault(Controller.Find(partition).Leader);
 
-    /// <summary>Produces with acks=all until it is acknowledged, as a client does that asks again who leads.</summary>
+    /// <summary>Produces with acks=all, and retries on the current leader until the batch is acknowledged.</summary>
     public async Task<AppendOutcome> AppendAsync(TopicPartition partition, byte[] batch)
     {
         var outcome = AppendOutcome.Failed(ErrorCode.NotLeaderOrFollower);

@@ -30,7 +30,7 @@ internal sealed class TestController
         _context = new ControllerContext(settings, new Random(1), Guid.NewGuid);
         if (!keepsEligibleLeaders)
         {
-            // Else the first broker begins the cluster at the highest level of everything.
+            // Without this record, the first registration would enable the latest level of every feature.
             Commit(
             [
                 new FeatureLevelRecord { Name = Features.MetadataVersionName, FeatureLevel = Features.MetadataVersion },
@@ -48,8 +48,7 @@ internal sealed class TestController
     public MetadataImage Image => _store.Current;
 
     /// <summary>
-    /// Completes when a decision is committed and the brokers that are not held have applied it, or when one is
-    /// released.
+    /// Completes when the brokers have been notified of a commit, or when <see cref="Hold"/> resumes a broker.
     /// </summary>
     public Task NextChange() => _changes.Next();
 
@@ -99,7 +98,7 @@ internal sealed class TestController
                 }
             ]);
 
-    /// <summary>Sets a quota for each user.</summary>
+    /// <summary>Sets the default quota for all users.</summary>
     public void SetQuota(string key, double value) =>
         Commit(
         [
@@ -125,7 +124,7 @@ internal sealed class TestController
         ]);
 
     /// <summary>
-    /// What <c>kafka-reassign-partitions</c> asks for: the old replicas go when the new ones are in sync.
+    /// Starts a reassignment like <c>kafka-reassign-partitions</c>: old replicas are removed once the new are in sync.
     /// </summary>
     public void BeginReassignment(TopicPartition partition, int[] replicas) =>
         Decide<AlterPartitionReassignmentsResponse>(
@@ -183,12 +182,12 @@ internal sealed class TestController
         }
     }
 
-    /// <summary>A broker is not heard of any more.</summary>
+    /// <summary>Fences a broker, as if its heartbeats had stopped.</summary>
     public void Fence(int broker) => SendHeartbeat(broker, beat => beat.WantFence = true);
 
     public void Unfence(int broker) => SendHeartbeat(broker, beat => beat.CurrentMetadataOffset = long.MaxValue);
 
-    /// <summary>Makes a member of the ISR the leader; the one that leads already leads again, in a new epoch.</summary>
+    /// <summary>Elects a leader. Electing the current leader again starts a new epoch.</summary>
     public void Elect(TopicPartition partition, int leader, bool unclean = false)
     {
         lock (_gate)
@@ -213,7 +212,7 @@ internal sealed class TestController
         }
     }
 
-    /// <summary>What <c>kafka-leader-election --election-type unclean</c> asks for.</summary>
+    /// <summary>Requests an election like <c>kafka-leader-election --election-type unclean</c>.</summary>
     public void ElectUncleanly(TopicPartition partition) =>
         Decide<ElectLeadersResponse>(context => ElectLeadersDecision.Decide(
             Image,
@@ -224,7 +223,7 @@ internal sealed class TestController
             },
             context));
 
-    /// <summary>While held, a broker hears of nothing that is committed.</summary>
+    /// <summary>Pauses or resumes the delivery of metadata changes to a broker.</summary>
     public void Hold(int broker, bool isHeld)
     {
         lock (_gate)
@@ -241,8 +240,8 @@ internal sealed class TestController
         Decide<AlterPartitionResponse>(context => AlterPartitionDecision.Decide(Image, request, context));
 
     /// <summary>
-    /// Takes what a broker says of its directories; once it was notified that one is offline, what lies there leads
-    /// nothing and is not in sync.
+    /// Records a broker's replica-to-directory assignments. A replica in an offline directory loses its leadership
+    /// and leaves the ISR.
     /// </summary>
     public AssignReplicasToDirsResponse Assign(AssignReplicasToDirsRequest request) =>
         Decide<AssignReplicasToDirsResponse>(

@@ -10,8 +10,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The group coordinators of a test cluster's brokers, run and asked as a node does it. There is one partition of the
-/// offsets topic, so each group belongs to its leader.
+/// Runs group coordinators on the brokers of a test cluster. The offsets topic has one partition, so that partition's
+/// leader coordinates every group.
 /// </summary>
 internal sealed class TestGroups : IAsyncDisposable
 {
@@ -50,7 +50,7 @@ internal sealed class TestGroups : IAsyncDisposable
         }
     }
 
-    /// <summary>Commits an offset of partition 0 or another.</summary>
+    /// <summary>Commits an offset, and asserts that the commit succeeds.</summary>
     public async Task CommitAsync(string group, string topic, int partition, long offset)
     {
         var request = new OffsetCommitRequest
@@ -82,7 +82,7 @@ internal sealed class TestGroups : IAsyncDisposable
     }
 
     /// <summary>
-    /// Asks the broker that leads the offsets topic, again as long as it does not coordinate yet, as a client does.
+    /// Sends a request to the leader of the offsets topic, and retries until its coordinator is ready.
     /// </summary>
     public async Task<TResponse> RequestAsync<TResponse>(
         ApiKey key, IRequestMessage request, short version, Func<TResponse, ErrorCode> errorOf)

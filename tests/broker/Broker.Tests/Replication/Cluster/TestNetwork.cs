@@ -6,8 +6,8 @@ using Milena.Replication;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// The links between brokers, and to the controller (0), in memory: each can be cut; requests may be late, lost, or
-/// delivered after the asker gave up.
+/// An in-memory network between the brokers and the controller (node 0). Any link can be cut. Requests may be delayed,
+/// lost, or delivered after the sender has given up.
 /// </summary>
 internal sealed class TestNetwork(Random random)
 {
@@ -21,7 +21,7 @@ internal sealed class TestNetwork(Random random)
     private readonly HashSet<(int, int)> _cut = [];
     private TaskCompletionSource _cutNow = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Whether messages take their time; without it they are as fast as the machine.</summary>
+    /// <summary>Whether messages get a random delay.</summary>
     public bool IsSlow { get; set; }
 
     public void Join(int node, IRequestDispatcher dispatcher)
@@ -32,7 +32,7 @@ internal sealed class TestNetwork(Random random)
         }
     }
 
-    /// <summary>The node's process is gone: whoever waits for it loses its connection.</summary>
+    /// <summary>Removes a stopped node. Pending requests lose their connections.</summary>
     public void Leave(int node)
     {
         lock (_gate)
@@ -75,7 +75,7 @@ internal sealed class TestNetwork(Random random)
         }
     }
 
-    /// <summary>As long as a message takes.</summary>
+    /// <summary>Waits for the simulated latency of one message.</summary>
     public Task TravelAsync() => IsSlow ? Task.Delay(Next(MaxDelayMs + 1)) : Task.CompletedTask;
 
     public bool Chance(double share)
@@ -147,7 +147,7 @@ internal sealed class TestNetwork(Random random)
             var first = await Task.WhenAny(result, cut).WaitAsync(timeout, cancellation);
             if (network.IsCut(from, to) || (first == cut && !result.IsCompleted))
             {
-                // What was on its way may arrive all the same, after later requests on another connection.
+                // The request may still be delivered, even after later requests on a new connection.
                 _ = result.ContinueWith(task => task.Exception, TaskScheduler.Default);
                 throw new IOException($"The connection from {from} to {to} is lost.");
             }

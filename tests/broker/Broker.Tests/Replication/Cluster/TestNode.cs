@@ -20,7 +20,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// One broker's replicas on a disk in memory: everything between its metadata and its logs is the real thing.
+/// A broker with an in-memory disk. It runs the production code from metadata handling down to the logs.
 /// </summary>
 internal sealed class TestNode : IAsyncDisposable
 {
@@ -41,11 +41,11 @@ internal sealed class TestNode : IAsyncDisposable
         milena.journal-dispatcher.type = PinnedDispatcher
         """);
 
-    /// <summary>Never, within a test: what a follower has to hear of must reach it without being looked for.</summary>
+    /// <summary>Longer than any test, so that a periodic scan cannot hide a missed follower notification.</summary>
     private static readonly TimeSpan CheckAll = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// As a node's own. By a clock that stands still nothing would come of such a pause, so there is none.
+    /// The production linger time of follower fetches. It is not used with a fake clock, where it would never elapse.
     /// </summary>
     private static readonly TimeSpan Gather = TimeSpan.FromMilliseconds(8);
 
@@ -132,13 +132,13 @@ internal sealed class TestNode : IAsyncDisposable
         ConfigurationFactory.ParseString(
             $"akka.persistence.journal.milena-replica.class = \"{journal.AssemblyQualifiedName}\"").WithFallback(Akka);
 
-    /// <summary>The first log directory is 1.</summary>
+    /// <summary>Returns the path of a log directory. Directories are numbered from 1.</summary>
     public static string PathOf(int directory) => Path.GetFullPath(directory == 1 ? "/data" : $"/data{directory}");
 
     /// <param name="time">
-    /// What it measures time by; the system's where nothing is said. Its logs go by the system's in any case.
+    /// The broker's clock, or null for the system clock. The logs always use the system clock.
     /// </param>
-    /// <param name="loaded">Done between the loading of its logs and its first look at the metadata.</param>
+    /// <param name="loaded">Runs after the logs are loaded and before the metadata is applied.</param>
     public static TestNode Start(
         int id,
         FaultyDisk disk,
@@ -169,12 +169,12 @@ internal sealed class TestNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>The epoch of the partition's last leader, whether this node has heard of it or not.</summary>
+    /// <summary>Returns the controller's leader epoch for the partition, which this node may not know yet.</summary>
     public int LastElected(TopicPartition partition) => _controller.Find(partition).LeaderEpoch;
 
     public Replica? Find(TopicPartition partition) => Host.Find(partition);
 
-    /// <summary>As a client's produce with acks=all.</summary>
+    /// <summary>Appends a batch like a client's produce request, by default with acks=all.</summary>
     public async Task<AppendOutcome> AppendAsync(
         TopicPartition partition, byte[] batch, short acks = -1, int? timeoutMs = null)
     {
@@ -187,7 +187,7 @@ internal sealed class TestNode : IAsyncDisposable
         var outcome = completion.Task.AsTask();
         replica.Actor.Tell(
             new ReplicaActor.Append(batch, acks, completion, timeoutMs ?? int.MaxValue), ActorRefs.NoSender);
-        // What is sent to an actor that has ended is served by nobody, as on a connection that is lost.
+        // A stopped actor never responds, so treat its end like a lost connection.
         await Task.WhenAny(outcome, replica.Ended).InTime();
         return outcome.IsCompleted ? await outcome : AppendOutcome.Failed(ErrorCode.UnknownServerError);
     }
@@ -215,8 +215,8 @@ internal sealed class TestNode : IAsyncDisposable
             null)
         { Authorizer = AllowAllAuthorizer.Instance };
 
-    /// <summary>This broker has not heard the quorum's leader for too long.</summary>
-    /// <param name="clock">The clock that it was started with.</param>
+    /// <summary>Makes the broker's contact with the quorum leader time out.</summary>
+    /// <param name="clock">The fake clock that the broker was started with.</param>
     public void LoseQuorumContact(FakeTimeProvider clock)
     {
         Host.Contact.Observe(hasLeaderContact: false);
@@ -234,7 +234,7 @@ internal sealed class TestNode : IAsyncDisposable
         Host.Close(Host.BrokerOf(Id)!.Epoch);
     }
 
-    /// <summary>The process ends without a word; its disk keeps what it has until the test changes it.</summary>
+    /// <summary>Simulates a process crash: the logs are not closed cleanly, and the disk keeps its content.</summary>
     public async ValueTask DisposeAsync()
     {
         Host.StopCommunication();
@@ -243,7 +243,7 @@ internal sealed class TestNode : IAsyncDisposable
         _directories.Dispose();
     }
 
-    /// <summary>The way to the controller is as good as the network.</summary>
+    /// <summary>Sends requests to the controller, subject to the test network's delays and cuts.</summary>
     private sealed class Link(int id, TestController controller, TestNetwork network) : IPartitionController
     {
         private const double LostResponseShare = 0.2;

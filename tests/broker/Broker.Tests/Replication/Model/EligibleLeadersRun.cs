@@ -58,7 +58,7 @@ internal sealed class EligibleLeadersRun
 
     public int ElectionsOfEligible { get; private set; }
 
-    /// <summary>Also what was lost since, with all who had it.</summary>
+    /// <summary>The number of records ever committed, including those later lost in unclean elections.</summary>
     public int EverCommitted { get; private set; }
 
     private MetadataImage Image => _history[^1];
@@ -260,7 +260,7 @@ internal sealed class EligibleLeadersRun
     }
 
     /// <summary>
-    /// A response may come before the replica hears of the metadata that it speaks of, though the broker has it.
+    /// Delivers a random pending response. It may reach the replica before the matching metadata update does.
     /// </summary>
     private void DeliverIsrResponse()
     {

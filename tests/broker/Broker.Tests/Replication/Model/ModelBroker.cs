@@ -4,8 +4,7 @@ using Milena.Replication;
 namespace Milena.Broker.Tests.Replication;
 
 /// <summary>
-/// One broker's replica in a model: a log of records that are known by the epoch they were written in and a number, and
-/// its leader's arithmetic.
+/// A simulated replica: a log whose records are identified by epoch and number, and the real leader logic.
 /// </summary>
 internal sealed class ModelBroker(int id)
 {
@@ -15,17 +14,17 @@ internal sealed class ModelBroker(int id)
 
     public List<(int Epoch, int Number)> Log { get; } = [];
 
-    /// <summary>Null while it does not lead, for all it knows.</summary>
+    /// <summary>The leader state, or null if the broker's metadata says that it is not the leader.</summary>
     public PartitionLeader? Leader { get; private set; }
 
     public long HighWatermark { get; set; }
 
     public bool IsRunning { get; set; } = true;
 
-    /// <summary>Of its present incarnation, or the last one.</summary>
+    /// <summary>The epoch of the broker's latest registration.</summary>
     public long BrokerEpoch { get; set; }
 
-    /// <summary>As in the marker of its log directory, -1 without one.</summary>
+    /// <summary>The broker epoch in the clean shutdown marker, or -1 if there is no marker.</summary>
     public long CleanEpoch { get; set; } = -1;
 
     /// <summary>
@@ -33,7 +32,7 @@ internal sealed class ModelBroker(int id)
     /// </summary>
     public bool MayLack { get; set; }
 
-    /// <summary>The metadata as far as this broker has heard.</summary>
+    /// <summary>The latest metadata that this broker has applied.</summary>
     public MetadataImage Known { get; private set; } = MetadataImage.Empty;
 
     public bool IsRegistered => Known.Brokers.TryGetValue(id, out var self) && self.Epoch == BrokerEpoch;

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication.Sharing;
 
-/// <summary>Whatever consumers and leaders do, each record of a share group has one fate.</summary>
+/// <summary>Checks that each record has exactly one outcome under random consumer actions and failovers.</summary>
 [Trait("Set", "Full")]
 public sealed class SharePartitionModelTests
 {
@@ -40,7 +40,7 @@ public sealed class SharePartitionModelTests
         private readonly List<LogBatch> _log = [];
 
         /// <summary>
-        /// By record: how often it was given out since its leader last knew, whose it is, and until when.
+        /// The owner and expiry time of each acquisition lock, by offset.
         /// </summary>
         private readonly Dictionary<long, (string Member, long UntilMs)> _hands = [];
         private readonly Dictionary<long, int> _deliveries = [];
@@ -48,7 +48,7 @@ public sealed class SharePartitionModelTests
         private readonly HashSet<long> _rejected = [];
         private readonly HashSet<long> _inQueue = [];
 
-        /// <summary>The dead letters that are on their way.</summary>
+        /// <summary>The dead letters that are being written.</summary>
         private List<DeadLetter> _letters = [];
         private SharePartition _partition = new(new(1, 1, 1), 0, []);
         private (long Start, List<StateBatch> Batches) _written = (0, []);
@@ -96,7 +96,7 @@ public sealed class SharePartitionModelTests
             CheckInvariants();
         }
 
-        /// <summary>In the end every record has been accepted, or given up for a reason.</summary>
+        /// <summary>Accepts the remaining records, then asserts that every record is accounted for.</summary>
         public void Drain()
         {
             for (var round = 0; _partition.StartOffset < LogEnd; round++)
@@ -104,7 +104,7 @@ public sealed class SharePartitionModelTests
                 Assert.True(round < 10_000, $"Records from {_partition.StartOffset} on are never delivered.");
                 _nowMs += 2_000;
                 _partition.Expire(_nowMs);
-                RemoveLocks(hand => hand.UntilMs <= _nowMs);
+                RemoveLocks(recordLock => recordLock.UntilMs <= _nowMs);
                 foreach (var range in Fetch("member-0", 50))
                 {
                     Assert.Equal(
@@ -168,7 +168,7 @@ public sealed class SharePartitionModelTests
                 {
                     Assert.Contains(_log, batch => batch.HasRecords && batch.First <= offset && batch.Last >= offset);
                     Assert.False(
-                        _hands.TryGetValue(offset, out var hand) && hand.UntilMs > _nowMs,
+                        _hands.TryGetValue(offset, out var recordLock) && recordLock.UntilMs > _nowMs,
                         $"Record {offset} is in two hands.");
                     var archived = _limits.KeepsDeadLetters ? _inQueue : _rejected;
                     Assert.False(
@@ -234,7 +234,7 @@ public sealed class SharePartitionModelTests
         private void Leave(string member)
         {
             _partition.Release(member, _nowMs);
-            RemoveLocks(hand => hand.Member == member);
+            RemoveLocks(recordLock => recordLock.Member == member);
         }
 
         private void RemoveLocks(Func<(string Member, long UntilMs), bool> isOver)
@@ -246,8 +246,7 @@ public sealed class SharePartitionModelTests
         }
 
         /// <summary>
-        /// As the share coordinator does it, and a dead-letter topic that takes a step to respond, and often stops
-        /// short.
+        /// Simulates the share coordinator, and a dead-letter topic whose writes take one step and are often partial.
         /// </summary>
         private void PersistState()
         {
@@ -270,7 +269,7 @@ public sealed class SharePartitionModelTests
             }
         }
 
-        /// <summary>Another broker leads: it knows what is written, and the consumers have to fetch again.</summary>
+        /// <summary>Simulates a failover, which keeps only the persisted state and drops all locks.</summary>
         private void ChangeLeader()
         {
             _isBorn = true;

@@ -44,7 +44,7 @@ public sealed class SharePartitionTests
             {
                 if (taken.Exists(range => range.First <= 4 && range.Last >= 4))
                 {
-                    // The consumer dies of record 4, before it has responded for any of them.
+                    // Record 4 crashes the consumer before it acknowledges any record.
                     partition.Release("a", 0);
                     break;
                 }

@@ -62,12 +62,13 @@ public sealed class ConsumerHeartbeatTests
         var before = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.ToHashSet());
 
         consumers.Add(Consumer("m100"));
-        var heldAtLeast = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.Count);
+        var minOwnedCount = consumers.ToDictionary(consumer => consumer.Id, consumer => consumer.Owned.Count);
         Settle(
             consumers,
             () => consumers.ForEach(
-                consumer => heldAtLeast[consumer.Id] = Math.Min(heldAtLeast[consumer.Id], consumer.Owned.Count)));
+                consumer => minOwnedCount[consumer.Id] = Math.Min(minOwnedCount[consumer.Id], consumer.Owned.Count)));
 
+        // 1,000 partitions over 101 consumers gives the new consumer 9.
         Assert.Equal(9, consumers[^1].Owned.Count);
         Assert.Equal(
             9,
@@ -75,7 +76,7 @@ public sealed class ConsumerHeartbeatTests
                 member => member.Value.Except(consumers.Single(consumer => consumer.Id == member.Key).Owned).Count()));
         Assert.All(
             consumers.SkipLast(1),
-            consumer => Assert.True(heldAtLeast[consumer.Id] >= 9, $"{consumer.Id} had to stop."));
+            consumer => Assert.True(minOwnedCount[consumer.Id] >= 9, $"{consumer.Id} had to stop."));
     }
 
     [Fact]
@@ -86,6 +87,8 @@ public sealed class ConsumerHeartbeatTests
         first.Heartbeat();
         first.Reconcile();
         second.Heartbeat();
+
+        // The first consumer keeps sending heartbeats, but does not revoke. Its rebalance timeout is 30 s.
         for (var waited = 0; waited < 29; waited++)
         {
             first.Heartbeat();
@@ -116,15 +119,16 @@ public sealed class ConsumerHeartbeatTests
         var first = Consumer("m1", "one");
         var second = Consumer("m2", "two");
         Settle([first, second]);
-        var share = first.Owned.ToHashSet();
+        var assignment = first.Owned.ToHashSet();
         var epoch = _harness.Group("group").Generation;
 
+        // Epoch -2 means that a static member leaves temporarily.
         Assert.Equal(-2, first.Leave(epoch: -2).MemberEpoch);
         first.Restart("m3");
         first.Heartbeat();
         first.Reconcile();
 
-        Assert.Equal(share, first.Owned);
+        Assert.Equal(assignment, first.Owned);
         Assert.Equal(epoch, _harness.Group("group").Generation);
     }
 
@@ -198,13 +202,15 @@ public sealed class ConsumerHeartbeatTests
     {
         var consumer = Consumer("m1");
         consumer.Heartbeat();
-        Assert.Equal(ErrorCode.None, Commit("m1", consumer.Epoch, 9));
-        Assert.Equal(ErrorCode.StaleMemberEpoch, Commit("m1", consumer.Epoch + 1, 9));
-        Assert.Equal(ErrorCode.UnsupportedVersion, Commit("m1", consumer.Epoch + 1, 8));
-        Assert.Equal(ErrorCode.UnknownMemberId, Commit("m2", consumer.Epoch, 9));
-        Assert.Equal(ErrorCode.UnknownMemberId, Commit("", -1, 9));
+        Assert.Equal(ErrorCode.None, Commit("m1", consumer.Epoch, version: 9));
+        Assert.Equal(ErrorCode.StaleMemberEpoch, Commit("m1", consumer.Epoch + 1, version: 9));
+        Assert.Equal(ErrorCode.UnsupportedVersion, Commit("m1", consumer.Epoch + 1, version: 8));
+        Assert.Equal(ErrorCode.UnknownMemberId, Commit("m2", consumer.Epoch, version: 9));
+
+        // A commit without a member id is accepted only when the group is empty.
+        Assert.Equal(ErrorCode.UnknownMemberId, Commit("", epoch: -1, version: 9));
         consumer.Leave();
-        Assert.Equal(ErrorCode.None, Commit("", -1, 9));
+        Assert.Equal(ErrorCode.None, Commit("", epoch: -1, version: 9));
     }
 
     [Fact]

@@ -6,8 +6,8 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// Groups change their protocol while members run: a classic consumer goes on in a group of the newer protocol, and
-/// stays when that one's members are gone.
+/// Online migration between the classic and the consumer protocol (KIP-848). A classic member keeps working when its
+/// group is upgraded, and when the group is downgraded after the last consumer-protocol member leaves.
 /// </summary>
 public sealed class MigrationTests
 {
@@ -41,7 +41,7 @@ public sealed class MigrationTests
         Assert.Equal(
             ("consumer", GroupState.Reconciling), (ListSingleGroup(harness).GroupType, harness.Group("group").State));
 
-        // The classic member learns of it, gives up what it is not to have, and joins again for the rest.
+        // The classic member is told to rebalance, revokes partitions 2 and 3, and rejoins with the remaining ones.
         Assert.Equal(ErrorCode.RebalanceInProgress, Heartbeat(harness));
         Assert.Equal([0, 1], JoinAsClassicMember(harness, owned: [0, 1, 2, 3]));
         Assert.Equal([0, 1], JoinAsClassicMember(harness, owned: [0, 1]));
@@ -105,8 +105,8 @@ public sealed class MigrationTests
         harness.Send(new HeartbeatRequest { GroupId = "group", MemberId = _classicId, GenerationId = _generation }, 4)
             .Respond<HeartbeatResponse>().ErrorCode;
 
-    /// <summary>A classic consumer joins, for the first time or again, and takes its share.</summary>
-    /// <param name="assigns">What it gives itself where it is the leader.</param>
+    /// <summary>Sends JoinGroup and SyncGroup as the classic member, and returns its assigned partitions.</summary>
+    /// <param name="assigns">The partitions that the member assigns to itself if it is the group leader.</param>
     private int[] JoinAsClassicMember(GroupHarness harness, int[]? owned = null, int[]? assigns = null)
     {
         JoinGroupResponse Join()
@@ -149,6 +149,7 @@ public sealed class MigrationTests
         return [.. assignment.AssignedPartitions.SelectMany(topic => topic.Partitions)];
     }
 
+    // Subscriptions and assignments start with a two-byte version, here 1.
     private static byte[] Subscription(int[] owned) => [0, 1, .. GroupHarness.Encode(new ConsumerProtocolSubscription
     {
         Topics = ["a"],

@@ -18,7 +18,7 @@ public sealed class RandomizedConsumerGroupTests
 
     private static readonly string[] TopicNames = ["a", "b", "c"];
 
-    /// <summary>However a group was left, its members have their shares by then: a session lasts 45 s.</summary>
+    /// <summary>The time within which a group must stabilize from any state: twice the 45 s session timeout.</summary>
     private static readonly TimeSpan SettlesWithin = TimeSpan.FromSeconds(90);
 
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 4, nightly: 200)];
@@ -29,7 +29,7 @@ public sealed class RandomizedConsumerGroupTests
     {
         var random = new Random(seed);
         var harness = new GroupHarness(seed: seed) { Cluster = TestCluster.With(("a", 7), ("b", 3)) };
-        var next = 0;
+        var nextMemberNumber = 0;
         var consumers = new List<SimulatedConsumer>();
         var consumerCount = 2 + (seed % 7);
         for (var index = 0; index < consumerCount; index++)
@@ -38,7 +38,7 @@ public sealed class RandomizedConsumerGroupTests
             string[] topics = seed % 2 == 0
                 ? ["a", "b"]
                 : [.. TopicNames.Where(_ => random.Next(2) == 0).DefaultIfEmpty("a")];
-            consumers.Add(new SimulatedConsumer(harness, "group", $"m{next++}", instanceId)
+            consumers.Add(new SimulatedConsumer(harness, "group", $"m{nextMemberNumber++}", instanceId)
             {
                 Topics = topics,
                 Assignor = seed % 3 == 0 ? "range" : null,
@@ -55,9 +55,10 @@ public sealed class RandomizedConsumerGroupTests
                     harness.FailOver();
                     break;
                 case 1:
-                    consumer.Restart($"m{next++}");
+                    consumer.Restart($"m{nextMemberNumber++}");
                     break;
                 case 2 or 3 when consumer.IsMember:
+                    // Epoch -2 is a static member's temporary leave; -1 is a permanent leave.
                     consumer.Leave(consumer.IsStatic && random.Next(2) == 0 ? -2 : -1);
                     break;
                 case 4 when consumer.IsMember:
@@ -87,7 +88,7 @@ public sealed class RandomizedConsumerGroupTests
         Assert.True(groupEpoch > 10, $"Only {groupEpoch} epochs: the consumers did next to nothing.");
     }
 
-    /// <summary>Time passes, and consumers that live are heard of in time.</summary>
+    /// <summary>Advances time, and sends a heartbeat for each member that has been silent for over 5 s.</summary>
     private static void KeepAlive(List<SimulatedConsumer> consumers, GroupHarness harness, TimeSpan time)
     {
         harness.Advance(time);

@@ -6,7 +6,7 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// A consumer as clients build it: it gives partitions up before it takes others, and tells of each change.
+/// Simulates a KIP-848 client. It revokes partitions before it takes new ones, and reports each change in a heartbeat.
 /// </summary>
 internal sealed class SimulatedConsumer(GroupHarness harness, string group, string id, string? instanceId = null)
 {
@@ -42,7 +42,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     /// <summary>The error of the last heartbeat.</summary>
     public ErrorCode Error { get; private set; }
 
-    /// <param name="isResponseLost">The coordinator hears the consumer, and the consumer hears nothing.</param>
+    /// <param name="isResponseLost">If true, the coordinator handles the request, but the response is dropped.</param>
     public ConsumerGroupHeartbeatResponse Heartbeat(bool isResponseLost = false, bool saysAll = false)
     {
         saysAll |= !IsMember || _lostResponse;
@@ -63,7 +63,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         _hasSubscribed = IsMember;
     }
 
-    /// <summary>Stops reading what is to be given up; only then the rest is taken.</summary>
+    /// <summary>Takes one step towards the target assignment: revokes if necessary, otherwise adds.</summary>
     public void Reconcile()
     {
         if (!IsMember || Owned.SetEquals(_target))
@@ -71,8 +71,8 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
             return;
         }
 
-        var kept = Owned.Where(_target.Contains).ToHashSet();
-        Owned = kept.Count < Owned.Count ? kept : [.. _target];
+        var retainedPartitions = Owned.Where(_target.Contains).ToHashSet();
+        Owned = retainedPartitions.Count < Owned.Count ? retainedPartitions : [.. _target];
         _mustReportOwned = true;
     }
 
@@ -92,7 +92,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         return response;
     }
 
-    /// <summary>The process ends without a word, and another begins.</summary>
+    /// <summary>Simulates a crash and restart: the consumer takes a new member id without leaving the group.</summary>
     public void Restart(string newId)
     {
         ResetMembership();
@@ -180,7 +180,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         }
     }
 
-    /// <summary>Whether the consumer reads all that it is to read, and no more.</summary>
+    /// <summary>Whether the consumer owns exactly its target assignment and has reported that.</summary>
     public bool IsReconciled => IsMember && !_mustReportOwned && !_lostResponse && Owned.SetEquals(_target);
 
     public static IEnumerable<(Guid Topic, int Partition)> AllOf(MetadataImage cluster, IEnumerable<string> topics) =>

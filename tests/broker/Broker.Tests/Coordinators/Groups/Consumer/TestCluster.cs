@@ -9,7 +9,7 @@ internal static class TestCluster
     public static MetadataImage With(params (string Name, int Partitions)[] topics) =>
         topics.Aggregate(MetadataImage.Empty, (image, topic) => image.WithTopic(topic.Name, topic.Partitions));
 
-    /// <summary>Adds a topic, or gives one that is there another number of partitions.</summary>
+    /// <summary>Adds a topic, or changes the partition count of an existing topic.</summary>
     public static MetadataImage WithTopic(this MetadataImage image, string name, int partitions)
     {
         var id = image.FindTopic(name)?.Id ?? IdOf(name);
@@ -38,7 +38,7 @@ internal static class TestCluster
                 image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group)).SetItem(name, value)),
         };
 
-    /// <summary>The same on each run.</summary>
+    /// <summary>Derives a deterministic topic id from the topic's name.</summary>
     public static Guid IdOf(string topic)
     {
         var bytes = new byte[16];

@@ -5,8 +5,8 @@ using Milena.Protocol;
 namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
 
 /// <summary>
-/// A member of the streams group "app", which reports its tasks as Java's client does. Tasks are written as in Kafka
-/// Streams: 0_1.
+/// A member of the streams group "app", which reports its tasks as the Java client does. Task ids have the Kafka
+/// Streams format: "0_1" is subtopology 0, partition 1.
 /// </summary>
 internal sealed class StreamThread(GroupHarness harness, string id, string? process = null)
 {

@@ -7,7 +7,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups.Streams;
 
-/// <summary>After every request the harness checks that the group is what its records say.</summary>
+/// <summary>Tests streams groups. After each request, the harness verifies the group against a log replay.</summary>
 public sealed class StreamsGroupMembershipTests
 {
     private const string App = StreamThread.Group;
@@ -87,13 +87,13 @@ public sealed class StreamsGroupMembershipTests
         _harness.Cluster = _harness.Cluster.WithGroupSetting(App, "streams.num.standby.replicas", "1");
         Settle(members);
         var silent = members.Single(member => member.Active.Contains("0_0"));
-        var copy = members.Single(member => member.Standby.Contains("0_0"));
+        var standbyMember = members.Single(member => member.Standby.Contains("0_0"));
         members = [.. members.Where(member => member != silent)];
         _harness.Advance(TimeSpan.FromSeconds(30));
         Settle(members);
         _harness.Advance(TimeSpan.FromSeconds(30));
         Settle(members);
-        Assert.Equal(["0_0"], copy.Active);
+        Assert.Equal(["0_0"], standbyMember.Active);
         Assert.Equal(ErrorCode.UnknownMemberId, silent.Beat().ErrorCode);
     }
 
@@ -121,6 +121,8 @@ public sealed class StreamsGroupMembershipTests
         one.Beat();
         _harness.FailOver();
         var producer = new TransactionalProducer(7, 0);
+
+        // Member "one" has always owned partition 0, and regained partition 3 only when "two" left.
         Assert.Equal(ErrorCode.None, Commit("one", one.Epoch, 3));
         Assert.Equal(ErrorCode.None, Commit("one", older, 0));
         Assert.Equal(ErrorCode.None, Commit("one", older, 0, producer));

@@ -101,7 +101,7 @@ public sealed class StreamsTopologyTests
     [Fact]
     public void A_topology_that_no_cluster_could_run_is_refused_and_leaves_no_group()
     {
-        Subtopology[][] wrong =
+        Subtopology[][] invalidTopologies =
         [
             [new() { SubtopologyId = "0" }],
             [Reading("a"), Reading("b")],
@@ -130,7 +130,7 @@ public sealed class StreamsTopologyTests
             ],
         ];
         Assert.All(
-            wrong,
+            invalidTopologies,
             parts => Assert.Equal(ErrorCode.StreamsInvalidTopology, CreateMember("one", parts).Beat().ErrorCode));
         Assert.Empty(_harness.Log);
     }

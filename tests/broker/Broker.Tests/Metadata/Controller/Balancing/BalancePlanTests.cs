@@ -15,7 +15,7 @@ public sealed class BalancePlanTests
     {
         var image = Brokers(1, 2, 3, 4).WithTopics(6, 20, 1, 2, 3);
         var plan = BalancePlanner.Plan(image, Even());
-        // 360 replicas, 90 for each, and four or fewer of a difference are no difference.
+        // 360 replicas make 90 per broker. The planner tolerates a difference of up to four.
         Assert.InRange(plan.Count(move => move.Copies), 86, 90);
         Assert.All(plan.Where(move => move.Copies), move => Assert.Equal([4], move.To.Except(move.From)));
         var after = plan.Aggregate(image, Clusters.After);
@@ -37,9 +37,9 @@ public sealed class BalancePlanTests
                             Images.Orders, index, 1 + (index % 3), 1 + ((index + 1) % 3), 1 + ((index + 2) % 3)))
             ]);
         var after = BalancePlanner.Plan(image, Even()).Aggregate(image, Clusters.After);
-        var ofLarge = after.FindTopic("large")!.Partitions.Count(partition => partition.Replicas.Contains(4));
-        // 86 to 90 of 120 partitions get a replica there.
-        Assert.InRange(ofLarge, 36, 54);
+        var largeTopicReplicas = after.FindTopic("large")!.Partitions.Count(partition => partition.Replicas.Contains(4));
+        // Broker 4 gets 86 to 90 of the 120 partitions. About half of them should belong to the large topic.
+        Assert.InRange(largeTopicReplicas, 36, 54);
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class BalancePlanTests
             Images.Partition(Images.Orders, 2, 2, 3));
         var plan = BalancePlanner.Plan(image, Emptying(1));
         Assert.Equal(["orders-0 2,4", "orders-1 3,4"], plan.Select(Describe).Order());
-        // The last one of its rack: then there is nothing to keep.
+        // Broker 4 is now the last one on rack "a", so draining it cannot preserve the rack spread.
         image = plan.Aggregate(image, Clusters.After).Apply(new Protocol.UnregisterBrokerRecord { BrokerId = 1 });
         plan = BalancePlanner.Plan(image, Emptying(4));
         Assert.Equal(["orders-0 2,3", "orders-1 3,2"], plan.Select(Describe).Order());

@@ -7,7 +7,7 @@ using Milena.Settings;
 
 namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 
-/// <summary>A controller that balances, brokers that copy on request, and a clock that stands still.</summary>
+/// <summary>Runs the balancer on a simulated cluster. The test controls time, and when replicas catch up.</summary>
 internal sealed class BalancedCluster
 {
     private Balancer _balancer;
@@ -47,14 +47,15 @@ internal sealed class BalancedCluster
 
     public void Wait(TimeSpan time) => _now += time;
 
-    /// <summary>The next controller knows nothing of what this one began.</summary>
+    /// <summary>Simulates a controller failover, which loses the balancer's in-memory state.</summary>
     public void FailOver()
     {
         _balancer = CreateBalancer();
         _leaderRestorer = CreateLeaderRestorer();
     }
 
-    /// <returns>How many records the controller wrote.</returns>
+    /// <summary>Advances time by one second, and runs the balancer once.</summary>
+    /// <returns>The number of metadata records written.</returns>
     public int Round()
     {
         Wait(TimeSpan.FromSeconds(1));
@@ -63,8 +64,8 @@ internal sealed class BalancedCluster
         return records.Count;
     }
 
-    /// <summary>A round of giving leaders back, and of nothing else.</summary>
-    /// <returns>How many changed.</returns>
+    /// <summary>Advances time by one second, and runs only the preferred leader restorer.</summary>
+    /// <returns>The number of partitions whose leader changed.</returns>
     public int ReturnLeaders(StaticSettings? settings = null)
     {
         Wait(TimeSpan.FromSeconds(1));
@@ -73,7 +74,7 @@ internal sealed class BalancedCluster
         return records.Count;
     }
 
-    /// <summary>The leaders find the replicas of every broker that is there in sync.</summary>
+    /// <summary>Adds all replicas on unfenced brokers to the ISR. Optionally filters by partition index.</summary>
     public void Synchronize(Func<int, bool>? partitions = null)
     {
         foreach (var (topic, index, partition)
@@ -86,7 +87,8 @@ internal sealed class BalancedCluster
     }
 
     /// <summary>
-    /// The leader of each partition that moves finds its new replicas in sync, unless one of them is away.
+    /// Completes up to <paramref name="max"/> reassignments by adding their new replicas to the ISR. Skips partitions
+    /// whose leader or new replicas are fenced.
     /// </summary>
     public void CatchUp(int max = int.MaxValue)
     {
@@ -100,20 +102,21 @@ internal sealed class BalancedCluster
         }
     }
 
-    /// <summary>Rounds in which everything that was begun ends, until nothing more is begun.</summary>
+    /// <summary>Runs the balancer and completes its reassignments, until 15 consecutive runs change nothing.</summary>
     public void Settle(int maxUnderWay = int.MaxValue)
     {
-        var quiet = 0;
-        for (var round = 0; quiet < 15; round++)
+        var idleRounds = 0;
+        for (var round = 0; idleRounds < 15; round++)
         {
             Assert.True(round < 1000, "It never ends.");
             var records = Round();
             Assert.InRange(UnderWay.Count(), 0, maxUnderWay);
             CatchUp();
-            quiet = records == 0 ? quiet + 1 : 0;
+            idleRounds = records == 0 ? idleRounds + 1 : 0;
         }
     }
 
+    /// <summary>Reassigns a partition as an administrator would. A null target cancels its reassignment.</summary>
     public ErrorCode Reassign(string topic, int partition, int[]? target)
     {
         var request = new AlterPartitionReassignmentsRequest

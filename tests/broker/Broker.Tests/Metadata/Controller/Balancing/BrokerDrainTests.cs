@@ -87,7 +87,7 @@ public sealed class BrokerDrainTests
             "Broker 3 cannot be emptied of its last 24 replicas: 24 partitions have a replica on each of the 2 brokers",
             Assert.Single(cluster.Notes));
         Assert.Equal((true, 24), (Progress(cluster).IsStuck, Progress(cluster).Homeless));
-        // Its leaders are gone all the same.
+        // Leadership has moved off broker 3 even though its replicas cannot.
         Assert.DoesNotContain(cluster.Image.All(), entry => entry.Partition.Leader == 3);
         cluster.Apply(Images.Broker(4, epoch: 4));
         cluster.Settle(maxUnderWay: 10);
@@ -178,7 +178,8 @@ public sealed class BrokerDrainTests
             for (var step = 0; step < 40; step++)
             {
                 Disturb(cluster, random);
-                // Some begin to count only when their broker is back; then no others are begun.
+                // A stalled move becomes active again when its broker returns, which may exceed the limit of 10.
+                // The balancer must then start no further moves.
                 var before = CountActiveMoves(cluster);
                 cluster.Round();
                 Assert.True(CountActiveMoves(cluster) <= Math.Max(before, 10), $"Seed {seed}: too many at once.");

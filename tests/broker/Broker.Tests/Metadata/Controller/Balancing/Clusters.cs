@@ -6,7 +6,7 @@ using Milena.Settings;
 namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Clusters to be balanced: made up at random, and changed as the controller and the brokers change them.
+/// Helpers that build, change and inspect metadata images for balancer tests.
 /// </summary>
 internal static class Clusters
 {
@@ -45,7 +45,7 @@ internal static class Clusters
     public static ConfigRecord Setting(string name, string value) =>
         Images.Config(ConfigResource.AllBrokers, name, value);
 
-    /// <summary>Topics of so many partitions each, all on the same brokers, which lead in turn.</summary>
+    /// <summary>Adds topics whose partitions all use the given brokers, with the leader rotating among them.</summary>
     public static MetadataImage WithTopics(
         this MetadataImage image, int topics, int partitions, params int[] replicas) => image.Apply(
     [
@@ -71,7 +71,7 @@ internal static class Clusters
     public static int CountPreferredLeaders(this MetadataImage image, int broker) =>
         image.All().Count(entry => entry.Partition.Replicas[0] == broker);
 
-    /// <summary>The image once a move has ended.</summary>
+    /// <summary>Returns the image after the move has completed.</summary>
     public static MetadataImage After(this MetadataImage image, PartitionMove move) =>
         image.Apply(new PartitionChangeRecord
         {

@@ -5,7 +5,7 @@ using Milena.Metadata.Image;
 
 namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 
-/// <summary>What is true of every plan, whatever the cluster.</summary>
+/// <summary>Asserts the invariants that every balance plan must satisfy.</summary>
 internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, ImmutableArray<PartitionMove> plan)
 {
     private readonly MetadataImage _after = plan.Aggregate(image, Clusters.After);
@@ -47,12 +47,12 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
 
     private void AssertValidMove(PartitionMove move)
     {
-        var was = image.FindTopic(move.TopicId)!.Partitions[move.Partition];
-        Assert.False(Reassignment.IsInProgress(was), "It was on its way.");
+        var original = image.FindTopic(move.TopicId)!.Partitions[move.Partition];
+        Assert.False(Reassignment.IsInProgress(original), "It was on its way.");
         Assert.False(
-            was.Leader == PartitionRegistration.NoLeader || goal.IsHeld(move.TopicId, move.Partition),
+            original.Leader == PartitionRegistration.NoLeader || goal.IsHeld(move.TopicId, move.Partition),
             "It was to stay.");
-        Assert.Equal(was.Replicas, move.From);
+        Assert.Equal(original.Replicas, move.From);
         Assert.Equal((move.From.Length, move.From.Length), (move.To.Length, move.To.Distinct().Count()));
         Assert.NotEqual(move.From, move.To);
         Assert.All(move.To.Except(move.From), id => Assert.Contains(id, _eligibleBrokers));
@@ -67,15 +67,15 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
         Assert.True(goal.Even || move.Copies, "Nobody asked for another order.");
     }
 
-    private void AssertLeavingReplicasAreMoved(TopicImage topic, int index, PartitionRegistration was)
+    private void AssertLeavingReplicasAreMoved(TopicImage topic, int index, PartitionRegistration original)
     {
-        var going = was.Replicas.Count(_leaving.Contains);
-        var mayMove = !Reassignment.IsInProgress(was)
-            && was.Leader != PartitionRegistration.NoLeader
+        var leavingBefore = original.Replicas.Count(_leaving.Contains);
+        var mayMove = !Reassignment.IsInProgress(original)
+            && original.Leader != PartitionRegistration.NoLeader
             && !goal.IsHeld(topic.Id, index);
-        var isPossible = _eligibleBrokers.Count(id => !was.Replicas.Contains(id)) >= going;
-        var now = _after.FindTopic(topic.Id)!.Partitions[index].Replicas.Count(_leaving.Contains);
-        Assert.Equal(mayMove && isPossible ? 0 : going, now);
+        var isPossible = _eligibleBrokers.Count(id => !original.Replicas.Contains(id)) >= leavingBefore;
+        var leavingAfter = _after.FindTopic(topic.Id)!.Partitions[index].Replicas.Count(_leaving.Contains);
+        Assert.Equal(mayMove && isPossible ? 0 : leavingBefore, leavingAfter);
     }
 
     private void AssertBalanced()
@@ -85,55 +85,55 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
             return;
         }
 
-        var held = _eligibleBrokers.ToDictionary(
+        var replicaCounts = _eligibleBrokers.ToDictionary(
             id => id, id => _after.All().Count(entry => Target(entry.Partition).Contains(id)));
-        var preferred = _eligibleBrokers.ToDictionary(
+        var leaderCounts = _eligibleBrokers.ToDictionary(
             id => id, id => _after.All().Count(entry => Target(entry.Partition)[0] == id));
-        var replicas = BalancePlanner.Tolerance(held.Values.Sum(), _eligibleBrokers.Count);
-        var leaders = BalancePlanner.Tolerance(preferred.Values.Sum(), _eligibleBrokers.Count);
+        var replicaTolerance = BalancePlanner.Tolerance(replicaCounts.Values.Sum(), _eligibleBrokers.Count);
+        var leaderTolerance = BalancePlanner.Tolerance(leaderCounts.Values.Sum(), _eligibleBrokers.Count);
         foreach (var (topic, index, partition) in _after.All()
             .Where(entry => MayMove(entry.Topic, entry.Index, entry.Partition)))
         {
             foreach (var source in partition.Replicas.Where(_eligibleBrokers.Contains))
             {
                 Assert.DoesNotContain(
-                    _eligibleBrokers.Except(partition.Replicas), target => held[source] - held[target] > replicas
+                    _eligibleBrokers.Except(partition.Replicas), target => replicaCounts[source] - replicaCounts[target] > replicaTolerance
                         && CountRacks(partition.Replicas.Replace(source, target)) >= CountRacks(partition.Replicas));
                 Assert.True(
                     source != partition.Replicas[0]
                         || partition.Replicas.Where(_eligibleBrokers.Contains)
-                            .All(other => preferred[source] - preferred[other] <= leaders),
+                            .All(other => leaderCounts[source] - leaderCounts[other] <= leaderTolerance),
                     $"{topic.Name}-{index}: {source} leads too much.");
             }
         }
 
-        // Where racks and partitions that stay do not stand in the way, all of them are even.
+        // Without rack constraints or immovable partitions, all replica counts must be within the tolerance.
         if (_leaving.Count == 0
             && image.Brokers.Values.Select(broker => broker.Rack).Distinct().Count() == 1
             && image.All()
                 .All(entry =>
                     MayMove(entry.Topic, entry.Index, entry.Partition) && entry.Partition.Replicas.Length == 1))
         {
-            Assert.True(held.Values.Max() - held.Values.Min() <= replicas, string.Join(' ', held));
+            Assert.True(replicaCounts.Values.Max() - replicaCounts.Values.Min() <= replicaTolerance, string.Join(' ', replicaCounts));
         }
     }
 
     /// <summary>
-    /// Each replica that has to go, and each that a broker has above the mean, costs a move; beside them no more than
-    /// racks may cost.
+    /// Allows one move per partition on a leaving broker, one per replica above a broker's mean, and a margin for rack
+    /// constraints.
     /// </summary>
     private void NotMoreMovesThanNeeded()
     {
-        var going = image.All().Count(entry => entry.Partition.Replicas.Any(_leaving.Contains));
-        var held = _eligibleBrokers.ToDictionary(
+        var partitionsToDrain = image.All().Count(entry => entry.Partition.Replicas.Any(_leaving.Contains));
+        var replicaCounts = _eligibleBrokers.ToDictionary(
             id => id, id => image.All().Count(entry => Target(entry.Partition).Contains(id)));
-        var mean = _eligibleBrokers.Count == 0 ? 0 : (double)held.Values.Sum() / _eligibleBrokers.Count;
-        var above = goal.Even ? held.Values.Sum(count => Math.Max(0, count - mean)) : 0;
+        var mean = _eligibleBrokers.Count == 0 ? 0 : (double)replicaCounts.Values.Sum() / _eligibleBrokers.Count;
+        var excessReplicas = goal.Even ? replicaCounts.Values.Sum(count => Math.Max(0, count - mean)) : 0;
         var copies = plan.Count(move => move.Copies);
         Assert.True(
-            copies <= going + (2 * above) + _eligibleBrokers.Count,
-            $"{copies} moves for {going} that have to go and {above} too many.");
-        Assert.True(goal.Even || copies <= going, $"{copies} moves for {going}.");
+            copies <= partitionsToDrain + (2 * excessReplicas) + _eligibleBrokers.Count,
+            $"{copies} moves for {partitionsToDrain} that have to go and {excessReplicas} too many.");
+        Assert.True(goal.Even || copies <= partitionsToDrain, $"{copies} moves for {partitionsToDrain}.");
     }
 
     private bool MayMove(TopicImage topic, int index, PartitionRegistration partition) =>
@@ -147,7 +147,7 @@ internal sealed class PlanCheck(MetadataImage image, BalanceGoal goal, Immutable
     private int CountRacks(IEnumerable<int> replicas) =>
         replicas.Where(image.Brokers.ContainsKey).Select(id => image.Brokers[id].Rack).Distinct().Count();
 
-    /// <summary>The most racks that a partition can lie on when what has to go is gone.</summary>
+    /// <summary>The maximum number of racks that a partition can span without the leaving brokers.</summary>
     private int MaxRacks(PartitionMove move)
     {
         var staying = move.From.Where(id => !_leaving.Contains(id)).ToList();

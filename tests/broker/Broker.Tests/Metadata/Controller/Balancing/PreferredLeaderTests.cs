@@ -4,7 +4,7 @@ using Milena.Settings;
 namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 
 /// <summary>
-/// Three brokers that lead eight of twenty-four partitions each, until one of them goes and comes again.
+/// Tests how a returning broker regains leadership. Each of three brokers is the preferred leader of 8 partitions.
 /// </summary>
 public sealed class PreferredLeaderTests
 {
@@ -149,12 +149,12 @@ public sealed class PreferredLeaderTests
         _cluster.Synchronize();
     }
 
-    /// <summary>It goes and comes again, and goes as soon as it leads.</summary>
+    /// <summary>Fences and unfences broker 1, and returns the seconds until it leads partitions again.</summary>
     private int SecondsUntilItLeads()
     {
         Leave(1);
         RejoinInSync(1);
-        // The round in which the controller sees it come.
+        // In this first check, the controller only notices that the broker is back.
         Assert.Equal(0, _cluster.ReturnLeaders());
         var seconds = 1;
         for (; _cluster.ReturnLeaders() == 0; seconds++)

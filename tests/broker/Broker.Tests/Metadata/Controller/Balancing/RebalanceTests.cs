@@ -6,6 +6,10 @@ using Milena.Settings;
 
 namespace Milena.Broker.Tests.Metadata.Controller.Balancing;
 
+/// <summary>
+/// Each cluster starts with 72 replicas on brokers 1 to 3, so a fourth broker's share is 18. By default, the balancer
+/// runs at most 10 reassignments at a time.
+/// </summary>
 public sealed class RebalanceTests
 {
     [Fact]
