@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests;
 
-/// <summary>The fake clock in milliseconds since 1970, as record timestamps count time.</summary>
+/// <summary>Helpers for using a fake clock in Unix milliseconds, the unit of record timestamps.</summary>
 internal static class TestClock
 {
     /// <summary>The default timestamp of <see cref="Support.Batches"/>.</summary>

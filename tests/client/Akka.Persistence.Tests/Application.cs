@@ -22,7 +22,7 @@ public sealed class SharedBroker : ICollectionFixture<MilenaFixture>
 /// <summary>An actor system that Akka.Hosting has set up with the journal.</summary>
 internal sealed class Application(IHost host, string topic) : IAsyncDisposable
 {
-    /// <summary>Neither many failures in a row nor an overloaded machine may fail a call.</summary>
+    /// <summary>Generous limits, so that repeated failures or a slow machine trip no circuit breaker or timeout.</summary>
     public const string Settings = """
         akka { loglevel = OFF, stdout-loglevel = OFF }
         akka.persistence.journal.milena.recovery-event-timeout = 10m
@@ -70,7 +70,7 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
     public Task<Incarnation> RecoverAsync(string persistenceId, Recovery? recovery = null) =>
         Incarnation.StartAsync(System, persistenceId, recovery);
 
-    /// <summary>Stores each event by itself.</summary>
+    /// <summary>Recovers the actor, then persists each event separately.</summary>
     public async Task<Incarnation> WriteAsync(string persistenceId, params IEnumerable<object> events)
     {
         var actor = await RecoverAsync(persistenceId);
@@ -90,5 +90,5 @@ internal sealed class Application(IHost host, string topic) : IAsyncDisposable
 
 internal sealed record Booked(int Amount);
 
-/// <summary>An event that JSON cannot hold.</summary>
+/// <summary>An event whose serialization fails, because JSON cannot represent NaN.</summary>
 internal sealed record Unwritable(double Amount = double.NaN);

@@ -31,9 +31,11 @@ public sealed class AuthorizationTests
         Assert.Equal(
             ErrorCode.TopicAuthorizationFailed,
             (await Assert.ThrowsAsync<ClientException>(() => first.RecoverAsync("a"))).Code);
-        await AllowAsync(
+
+        // Only the first application creates the topics, so only its user needs Create.
+        await GrantAsync(
             "first", AclOperation.Read, AclOperation.Write, AclOperation.DescribeConfigs, AclOperation.Create);
-        await AllowAsync("later", AclOperation.Read, AclOperation.Write, AclOperation.DescribeConfigs);
+        await GrantAsync("later", AclOperation.Read, AclOperation.Write, AclOperation.DescribeConfigs);
 
         await (await first.WriteAsync("a", new Booked(1))).SaveSnapshotAsync("replaced");
         var writer = await later.RecoverAsync("a");
@@ -55,7 +57,7 @@ public sealed class AuthorizationTests
                 Security = new() { Sasl = new SaslOptions { Mechanism = "PLAIN", User = user, Password = "secret" } },
             });
 
-        async Task AllowAsync(string user, params AclOperation[] operations)
+        async Task GrantAsync(string user, params AclOperation[] operations)
         {
             string[] topics = [first.Topic, $"{first.Topic}-state"];
             var rules = topics.SelectMany(

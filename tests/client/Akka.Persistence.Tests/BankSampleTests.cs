@@ -15,7 +15,7 @@ public sealed class BankSampleTests
 
         var printed = (await ExternalProgram.RunAsync("dotnet", program, node.Address, $"http://{sql}")).EnsureSuccess();
 
-        // Akka may log between them.
+        // Akka's log lines may appear between the expected lines.
         var lines = printed.ReplaceLineEndings("\n").Split('\n').ToHashSet();
         Assert.Superset(new HashSet<string> { "alice has 70", "bob has -30", "Reminder: bob owes 30" }, lines);
     }

@@ -17,7 +17,7 @@ public sealed class FailoverTests
         await using var cluster = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = Rounds });
         await using var app = await Application.StartAsync(cluster.Client);
         string[] ids = ["a", "b", "c", "d", "e", "f"];
-        var followed = app.ToListAsync(app.Queries.AllEvents().Take(ids.Length * Rounds * EventsPerRound));
+        var liveEvents = app.ToListAsync(app.Queries.AllEvents().Take(ids.Length * Rounds * EventsPerRound));
 
         for (var round = 1; round <= Rounds; round++)
         {
@@ -35,7 +35,7 @@ public sealed class FailoverTests
             Assert.Equal(expected, (await app.RecoverAsync(id)).Replayed);
             Assert.Equal(
                 expected,
-                (await followed).Where(envelope => envelope.PersistenceId == id).Select(envelope => envelope.Event));
+                (await liveEvents).Where(envelope => envelope.PersistenceId == id).Select(envelope => envelope.Event));
         }
     }
 
@@ -49,6 +49,7 @@ public sealed class FailoverTests
                 continue;
             }
 
+            // The failed write may or may not have been stored. Recover to find out.
             writer = await app.RecoverAsync(id);
             stored = writer.Replayed.Count;
         }

@@ -9,7 +9,7 @@ using AkkaPersistence = Akka.Persistence.Persistence;
 
 namespace Milena.Akka.Persistence.Tests;
 
-/// <summary>Several incarnations of one actor, in one actor system and in two.</summary>
+/// <summary>Competing incarnations (actors with the same persistence id), in one actor system or in two.</summary>
 [Collection(SharedBroker.Name)]
 public sealed class FencingTests(MilenaFixture milena)
 {
@@ -73,7 +73,7 @@ public sealed class FencingTests(MilenaFixture milena)
         using var actor = Inbox.Create(app.System);
         var journal = AkkaPersistence.Instance.Apply(app.System).JournalFor(null);
 
-        // After a restart, an actor can send its next write before it hears that the one with event 2 has failed.
+        // After a restart, an actor can send event 3 before it learns that the write of event 2 has failed.
         foreach (var (number, response) in new[] { (1, typeof(WriteMessageSuccess)), (3, typeof(WriteMessageFailure)) })
         {
             journal.Tell(
@@ -131,6 +131,7 @@ public sealed class FencingTests(MilenaFixture milena)
     [Fact]
     public async Task A_recovery_replays_the_events_that_were_deleted_after_its_snapshot_was_chosen()
     {
+        // The transport pauses the recovery once it has chosen a snapshot, until the events have been deleted.
         var chosen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var transport = new WatchedTransport
@@ -167,10 +168,10 @@ public sealed class FencingTests(MilenaFixture milena)
     [InlineData(false)]
     public async Task A_write_whose_response_is_lost_is_stored_once_and_fences_the_others(bool isRetried)
     {
-        Exception? loss = null;
+        Exception? injectedError = null;
         var transport = new WatchedTransport
         {
-            Responded = (key, _) => key == ApiKey.AppendToKeys && Interlocked.Exchange(ref loss, null) is { } error
+            Responded = (key, _) => key == ApiKey.AppendToKeys && Interlocked.Exchange(ref injectedError, null) is { } error
                 ? Task.FromException(error)
                 : Task.CompletedTask,
         };
@@ -179,7 +180,7 @@ public sealed class FencingTests(MilenaFixture milena)
         var writer = await app.WriteAsync("a", new Booked(1));
         var rival = await app.RecoverAsync("a");
 
-        loss = isRetried
+        injectedError = isRetried
             ? new IOException("The connection is lost.")
             : new InvalidOperationException("The client gives up.");
         Assert.IsType(isRetried ? typeof(Stored) : typeof(Failed), await writer.PersistAtomicallyAsync(new Booked(2)));
@@ -232,7 +233,7 @@ public sealed class FencingTests(MilenaFixture milena)
         public long SequenceNr { get; set; } = actor.RecoveredSequenceNr;
     }
 
-    /// <summary>What the journal must hold for one persistence id.</summary>
+    /// <summary>The expected journal state of one persistence id.</summary>
     private sealed class Model(string persistenceId)
     {
         private long _snapshot;
@@ -256,6 +257,7 @@ public sealed class FencingTests(MilenaFixture milena)
             Live.Add(new Writer(actor, Events.Count));
         }
 
+        /// <param name="action">2 saves a snapshot, 3 deletes events, others persist (atomically if even).</param>
         public async Task ActAsync(Writer writer, int action, Random random)
         {
             if (action == 2 && writer.SeenEvents > 0 && Events[writer.SeenEvents - 1].SequenceNr == writer.SequenceNr)

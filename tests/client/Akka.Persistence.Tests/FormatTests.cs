@@ -11,7 +11,7 @@ using Milena.Testing;
 
 namespace Milena.Akka.Persistence.Tests;
 
-/// <summary>The records as other readers see them, and records of other writers.</summary>
+/// <summary>The record format that external consumers see, and the handling of externally written records.</summary>
 [Collection(SharedBroker.Name)]
 public sealed class FormatTests(MilenaFixture milena)
 {
@@ -36,6 +36,7 @@ public sealed class FormatTests(MilenaFixture milena)
             await ReadAsync(app.Topic, "door"));
         Assert.Equal(["1 milena.append.id"], await ReadAsync($"{app.Topic}-state", "deleted/door"));
         var list = Assert.Single(await ReadAsync($"{app.Topic}-state", "snapshots/door"));
+        // Extract the random value of "id" from the JSON below.
         var id = list.Split('"')[7];
         Assert.Equal(
             $$"""[{"sequenceNr":2,"ticks":{{saved.Timestamp.Ticks}},"id":"{{id}}","parts":1}] milena.append.id""",
@@ -124,7 +125,7 @@ public sealed class FormatTests(MilenaFixture milena)
         Assert.Single((await app.RecoverAsync("a")).Replayed);
     }
 
-    /// <summary>Each record's value and headers, without the random values.</summary>
+    /// <summary>Formats each record as its value and headers. Headers with random values show only the name.</summary>
     private async Task<List<string>> ReadAsync(string topic, string key) =>
     [
         .. (await Client.Keys.ReadPageAsync<string, string>(topic, key)).Records.Select(

@@ -11,7 +11,7 @@ internal sealed record Rejected(Exception Cause);
 
 internal sealed record Failed(Exception Cause);
 
-/// <summary>A persistent actor that does what a test asks for, and reports what the plug-ins respond.</summary>
+/// <summary>Drives one persistent actor from a test, and collects the responses of the persistence plug-ins.</summary>
 internal sealed class Incarnation
 {
     private readonly Channel<object> _seen = Channel.CreateUnbounded<object>();
@@ -26,8 +26,8 @@ internal sealed class Incarnation
 
     public long RecoveredSequenceNr { get; private set; }
 
-    /// <summary>Throws the cause of a failed recovery.</summary>
-    /// <param name="plugin">The journal; empty for the default one.</param>
+    /// <summary>Starts the actor and waits for its recovery. If recovery fails, throws the cause.</summary>
+    /// <param name="plugin">The journal's plug-in id, or empty for the default journal.</param>
     public static async Task<Incarnation> StartAsync(
         ActorSystem system, string persistenceId, Recovery? recovery = null, string plugin = "")
     {
@@ -69,7 +69,7 @@ internal sealed class Incarnation
     public async Task<T> AskAsync<T>(Action<Eventsourced> command) =>
         Assert.IsType<T>((await RunAsync(command, outcomes: 1))[0]);
 
-    /// <returns>Fewer outcomes after a failure, which stops the actor.</returns>
+    /// <returns>The outcomes. The list ends early at a failure, because a failure stops the actor.</returns>
     private async Task<List<object>> RunAsync(Action<Puppet> command, int outcomes)
     {
         _actor.Tell(command);

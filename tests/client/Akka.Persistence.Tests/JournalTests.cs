@@ -10,7 +10,7 @@ using AkkaPersistence = Akka.Persistence.Persistence;
 
 namespace Milena.Akka.Persistence.Tests;
 
-/// <summary>What Akka.Persistence asks of a journal, as a persistent actor sees it.</summary>
+/// <summary>Tests the Akka.Persistence journal contract through a persistent actor.</summary>
 [Collection(SharedBroker.Name)]
 public sealed class JournalTests(MilenaFixture milena)
 {
@@ -35,6 +35,7 @@ public sealed class JournalTests(MilenaFixture milena)
                 foreach (var max in new[] { 0, 1, 2, 9 })
                 {
                     var recovered = await app.RecoverAsync("a", new Recovery(snapshots, to, max));
+                    // If the snapshot at event 2 is used, the replay starts at event 3.
                     var from = snapshots.MaxSequenceNr > 0 && to >= 2 ? 3 : 1;
                     Assert.Equal(Events(from, Math.Min(to, 5)).Take(max), recovered.Replayed);
                     Assert.Equal(5, recovered.RecoveredSequenceNr);
@@ -130,7 +131,8 @@ public sealed class JournalTests(MilenaFixture milena)
 
         Assert.Equal(Events(1001, 1003), (await app.RecoverAsync("a")).Replayed);
 
-        // The client repeats a read while the leader's lease has run out.
+        // Count distinct reads, because the client retries a read while the leader's lease is expired. One read replays
+        // the events. The other reads are single-record probes.
         Assert.InRange(Assert.Single(reads.Distinct(), read => read.MaxRecords > 1).FromVersion, 1000, 1500);
         Assert.InRange(reads.Distinct().Count(), 2, 14);
     }

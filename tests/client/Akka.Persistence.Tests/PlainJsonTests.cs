@@ -8,7 +8,7 @@ using Milena.Testing;
 
 namespace Milena.Akka.Persistence.Tests;
 
-/// <summary>An event in plain JSON comes back as it was, or is rejected.</summary>
+/// <summary>An event stored as plain JSON either round-trips unchanged or is rejected when written.</summary>
 [Collection(SharedBroker.Name)]
 public sealed class PlainJsonTests(MilenaFixture milena)
 {
@@ -38,6 +38,7 @@ public sealed class PlainJsonTests(MilenaFixture milena)
 
         var outcomes = await (await app.RecoverAsync("a")).PersistEachAsync(events);
 
+        // Lists the types that were wrongly accepted, so that a failure names them.
         Assert.Equal(
             "",
             string.Join(
@@ -69,14 +70,14 @@ public sealed class PlainJsonTests(MilenaFixture milena)
         await app.WriteAsync("a", scalars, collections, basket);
 
         var replayed = (await app.RecoverAsync("a")).Replayed;
-        var read = Assert.IsType<Scalars>(replayed[0]);
-        Assert.Equal(scalars, read);
+        var readScalars = Assert.IsType<Scalars>(replayed[0]);
+        Assert.Equal(scalars, readScalars);
         Assert.Equal(
             (2, DateTimeKind.Utc, DateTimeKind.Unspecified, TimeSpan.FromHours(2)),
-            (read.Price.Scale, read.Utc.Kind, read.Unspecified.Kind, read.Zoned.Offset));
-        var again = Assert.IsType<Collections>(replayed[1]);
-        Assert.Equivalent(collections with { Raw = null }, again with { Raw = null }, strict: true);
-        Assert.Equal("[1]", again.Raw?.GetRawText());
+            (readScalars.Price.Scale, readScalars.Utc.Kind, readScalars.Unspecified.Kind, readScalars.Zoned.Offset));
+        var readCollections = Assert.IsType<Collections>(replayed[1]);
+        Assert.Equivalent(collections with { Raw = null }, readCollections with { Raw = null }, strict: true);
+        Assert.Equal("[1]", readCollections.Raw?.GetRawText());
         Assert.Equal(7, Assert.IsType<Basket>(replayed[2]).Total);
     }
 

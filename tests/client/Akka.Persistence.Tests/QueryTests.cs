@@ -51,6 +51,8 @@ public sealed class QueryTests(MilenaFixture milena)
             queries.CurrentEventsByTag("odd"),
             queries.CurrentAllEvents(),
         };
+
+        // Start all queries, and pause each at its first event until two more events have been written.
         var written = new TaskCompletionSource<bool>();
         var begun = new Recorded<long>();
         var results = live.Concat(current).Select(source => app.ToListAsync(source.SelectAsync(1, async envelope =>
@@ -66,6 +68,7 @@ public sealed class QueryTests(MilenaFixture milena)
         await app.WriteAsync("b", CreateTaggedEvent(5));
         written.SetResult(true);
 
+        // One row per query: first the live queries, then the current ones.
         int[][] expected = [[1, 2, 3, 4], [2, 4], [1, 2, 3, 4, 5], [1, 2, 3], [1, 3], [1, 2, 3]];
         Assert.Equal(expected, (await Task.WhenAll(results)).Select(amounts => amounts.Order().ToArray()));
         Assert.Equal(["a", "b"], (await ids).Order(StringComparer.Ordinal));
@@ -104,19 +107,20 @@ public sealed class QueryTests(MilenaFixture milena)
 
         for (Offset offset = NoOffset.Instance; ; offset = JournalOffset.Parse(seen[^1].Offset.ToString()))
         {
-            var some = await app.ToListAsync(app.Queries.CurrentEventsByTag("odd", offset).Take(random.Next(1, 100)));
-            if (some.Count == 0)
+            var page = await app.ToListAsync(app.Queries.CurrentEventsByTag("odd", offset).Take(random.Next(1, 100)));
+            if (page.Count == 0)
             {
                 break;
             }
 
-            seen.AddRange(some);
+            seen.AddRange(page);
         }
 
         Assert.All(Ids, id => Assert.Equal(
             Enumerable.Range(0, 150).Select(half => (half * 2L) + 1),
             seen.Where(each => each.PersistenceId == id).Select(each => each.SequenceNr)));
         Assert.All(seen.Zip(seen.Skip(1)), pair => Assert.True(pair.First.Offset.CompareTo(pair.Second.Offset) < 0));
+        // The offset lists one position per partition. Check that the events span more than one partition.
         Assert.True(seen[^1].Offset.ToString().Split(',').Count(next => next != "0") > 1);
         Assert.Equal(["all", "odd"], seen[0].Tags);
         Assert.InRange(

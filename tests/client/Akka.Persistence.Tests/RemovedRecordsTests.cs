@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Akka.Persistence.Tests;
 
-/// <summary>An operator has deleted records from the topic of events.</summary>
+/// <summary>Behavior after an operator has deleted records from the event topic.</summary>
 [Collection(SharedBroker.Name)]
 public sealed class RemovedRecordsTests(MilenaFixture milena)
 {

@@ -121,6 +121,7 @@ public sealed partial class SetupTests(MilenaFixture milena)
         Assert.Single(await app.ToListAsync(app.Queries.CurrentAllEvents(JournalOffset.Parse("0,0"))));
     }
 
+    /// <summary>Captures the content of a fenced <c>hocon</c> code block in Markdown.</summary>
     [GeneratedRegex("^```hocon\r?$(.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex HoconBlock();
 }

@@ -9,7 +9,7 @@ using AkkaPersistence = Akka.Persistence.Persistence;
 
 namespace Milena.Akka.Persistence.Tests;
 
-/// <summary>What Akka.Persistence asks of a snapshot store, in the messages that actors send to it.</summary>
+/// <summary>Tests the Akka.Persistence snapshot store contract by sending messages directly to the store.</summary>
 [Collection(SharedBroker.Name)]
 public sealed class SnapshotStoreTests(MilenaFixture milena)
 {
@@ -120,12 +120,13 @@ public sealed class SnapshotStoreTests(MilenaFixture milena)
         {
             Responded = async (_, request) =>
             {
-                // Only the append of the list expects a version.
+                // Match the update of the snapshot list, which is the only append with an expected version.
                 if (request is AppendToKeysRequest { Appends: [{ ExpectedVersion: >= 0 }] }
                     && Interlocked.Exchange(ref waitingRival, null) is { } rival)
                 {
                     await rival.SaveSnapshotAsync("state");
-                    // The retry of a lost response ends so, once compaction has removed the record with its append id.
+                    // A retry after a lost response gets this error if compaction has removed the record that carried
+                    // the append id.
                     throw new VersionConflictException("state", 0, 1);
                 }
             },

@@ -5,8 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// Seeded runs of idempotent producers with restarts, truncations and crashes in between: which batches are known must
-/// follow from the records.
+/// Seeded runs of idempotent producers with restarts, truncations and crashes in between. After each step, duplicate
+/// detection must agree with the records that are in the log.
 /// </summary>
 public sealed class IdempotenceCrashTests
 {
@@ -42,7 +42,7 @@ public sealed class IdempotenceCrashTests
                     break;
                 case 10:
                     fixture.Log.TruncateTo(random.NextInt64(fixture.Log.LogEndOffset + 1));
-                    // As a replica does, before anything is appended.
+                    // A replica also flushes after a truncation, before it appends again.
                     checkpoint = fixture.Log.Flush();
                     leaderEpoch++;
                     break;
@@ -85,28 +85,28 @@ public sealed class IdempotenceCrashTests
 
     private static void AssertKnown(Log log, long producer, int leaderEpoch)
     {
-        var all = ReadProducerBatches(log, producer);
-        if (all.Count == 0)
+        var batches = ReadProducerBatches(log, producer);
+        if (batches.Count == 0)
         {
             return;
         }
 
         var end = log.LogEndOffset;
-        var known = all.FindAll(batch => batch!.Value.ProducerEpoch == all[^1]!.Value.ProducerEpoch);
-        foreach (var (index, batch) in known.Index())
+        var currentEpochBatches = batches.FindAll(batch => batch!.Value.ProducerEpoch == batches[^1]!.Value.ProducerEpoch);
+        foreach (var (index, batch) in currentEpochBatches.Index())
         {
             var epoch = batch!.Value.ProducerEpoch;
             var sequence = batch.Value.BaseSequence;
             var records = batch.Value.RecordCount;
-            var again = log.Append(Batches.Idempotent(producer, epoch, sequence, records), leaderEpoch);
-            if (index < known.Count - Remembered)
+            var retry = log.Append(Batches.Idempotent(producer, epoch, sequence, records), leaderEpoch);
+            if (index < currentEpochBatches.Count - Remembered)
             {
-                Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, again.Error);
+                Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, retry.Error);
             }
             else
             {
                 Assert.Equal(
-                    (ErrorCode.None, true, batch.Value.BaseOffset), (again.Error, again.IsDuplicate, again.BaseOffset));
+                    (ErrorCode.None, true, batch.Value.BaseOffset), (retry.Error, retry.IsDuplicate, retry.BaseOffset));
             }
         }
 

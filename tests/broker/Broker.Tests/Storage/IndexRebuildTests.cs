@@ -5,8 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// A process that is killed while it rebuilds a damaged index leaves a part of it, which the next start must not take
-/// for the whole.
+/// A process that is killed while it rebuilds a damaged index leaves a partial index. The next start must not treat
+/// that index as complete.
 /// </summary>
 public sealed class IndexRebuildTests
 {
@@ -43,8 +43,8 @@ public sealed class IndexRebuildTests
         Assert.Equal(records - 1, log.FindByTimestamp(TestClock.StartMs + records - 1, long.MaxValue).Offset);
     }
 
-    /// <param name="isDue">Whether the process is killed when the index of the first segment has that length.</param>
-    private static void InterruptRebuild(LogFixture fixture, string suffix, Func<long, bool> isDue)
+    /// <param name="shouldKill">Given the length of the first segment's index, decides to kill the process.</param>
+    private static void InterruptRebuild(LogFixture fixture, string suffix, Func<long, bool> shouldKill)
     {
         var index = LogFiles.Path(LogFixture.Folder, 0, suffix);
         fixture.Log.Close();
@@ -52,7 +52,7 @@ public sealed class IndexRebuildTests
         fixture.Disk.Fault = (operation, path) =>
         {
             if (operation == DiskOperation.Read && path.EndsWith(LogFiles.LogSuffix, StringComparison.Ordinal)
-                && isDue(fixture.Disk.FileLength(index)))
+                && shouldKill(fixture.Disk.FileLength(index)))
             {
                 throw new OperationCanceledException("The process is killed.");
             }

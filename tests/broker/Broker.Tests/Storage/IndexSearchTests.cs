@@ -11,6 +11,7 @@ public sealed class IndexSearchTests
     public static TheoryData<int, bool> Counts()
     {
         var data = new TheoryData<int, bool>();
+        // A block holds 341 time index entries or 512 offset index entries.
         foreach (var count in (int[])[0, 1, 2, 341, 342, 512, 513, 700, 1025, 5000])
         {
             data.Add(count, false);
@@ -70,8 +71,8 @@ public sealed class IndexSearchTests
 
         for (var timestamp = 0; timestamp <= 10 * count; timestamp++)
         {
-            var before = Math.Min(count - 1, ((timestamp + 9) / 10) - 1);
-            Assert.Equal(before < 0 ? 1000 : 1000 + (3 * before), index.Floor(timestamp)?.Offset ?? 1000);
+            var precedingEntry = Math.Min(count - 1, ((timestamp + 9) / 10) - 1);
+            Assert.Equal(precedingEntry < 0 ? 1000 : 1000 + (3 * precedingEntry), index.Floor(timestamp)?.Offset ?? 1000);
         }
     }
 
@@ -90,6 +91,7 @@ public sealed class IndexSearchTests
         var reads = 0;
         disk.Fault = (operation, _) => reads += operation == DiskOperation.Read ? 1 : 0;
         Assert.Equal((1234L, 1234), index.Floor(1234));
+        // Three probes narrow the eight blocks down to one, and the fourth read loads that block.
         Assert.Equal(4, reads);
     }
 
@@ -111,8 +113,8 @@ public sealed class IndexSearchTests
             switch (random.Next(6))
             {
                 case 0:
-                    var kept = random.Next(model.Count + 1);
-                    model.RemoveRange(kept, model.Count - kept);
+                    var retainedCount = random.Next(model.Count + 1);
+                    model.RemoveRange(retainedCount, model.Count - retainedCount);
                     index.TruncateTo(model.Count == 0 ? 0 : model[^1] + 1);
                     break;
                 case 1:

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A directory that the reference broker wrote is copied, opened, read, continued and recovered.</summary>
+/// <summary>Opens, reads, appends to and recovers a copy of a log directory that a Kafka broker wrote.</summary>
 public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("milena-log-").FullName;
@@ -90,7 +90,7 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
         }
         foreach (var file in Directory.GetFiles(Path.Combine(Reference, "orders-0")))
         {
-            // Snapshots of the past were made when their segments were rolled; only the newest is written again.
+            // Kafka wrote the older snapshots when it rolled segments. Recovery rewrites only the newest snapshot.
             var name = Path.GetFileName(file);
             if (name.EndsWith(".snapshot", StringComparison.Ordinal)
                 && !name.StartsWith("00000000000000012144", StringComparison.Ordinal))
@@ -126,10 +126,10 @@ public sealed class KafkaLogCompatibilityTests : IDiskErrorSink, IDisposable
             Assert.Equal(12144, log.Append(Batches.Idempotent(0, 0, 12000, records: 2), 1).BaseOffset);
             log.Close();
         }
-        using var again = Open(Orders, cleanShutdown: true);
-        Assert.Equal(12146, again.LogEndOffset);
-        Assert.Equal([new EpochStart(0, 0), new EpochStart(1, 12144)], again.LeaderEpochs.Starts.ToList());
-        var duplicate = again.Append(Batches.Idempotent(0, 0, 12000, records: 2), 1);
+        using var reopened = Open(Orders, cleanShutdown: true);
+        Assert.Equal(12146, reopened.LogEndOffset);
+        Assert.Equal([new EpochStart(0, 0), new EpochStart(1, 12144)], reopened.LeaderEpochs.Starts.ToList());
+        var duplicate = reopened.Append(Batches.Idempotent(0, 0, 12000, records: 2), 1);
         Assert.Equal((true, 12144L), (duplicate.IsDuplicate, duplicate.BaseOffset));
     }
 

@@ -8,7 +8,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Reads by key against a reading of the whole log.</summary>
+/// <summary>Compares reads by key with a full scan of the log.</summary>
 public sealed class KeyIndexTests
 {
     private static readonly LogSettings Indexed = new()
@@ -36,7 +36,7 @@ public sealed class KeyIndexTests
         var keyCount = seed % 3 == 0 ? 3 : 40;
         var keys = Enumerable.Range(0, keyCount).Select(key => key == 0 ? "" : $"key {key}").ToArray();
         var versions = keys.ToDictionary(key => key, _ => KeyVersion.None);
-        List<long> ends = [0];
+        List<long> endOffsets = [0];
         for (var step = 0; step < 300; step++)
         {
             switch (random.Next(20))
@@ -49,13 +49,13 @@ public sealed class KeyIndexTests
                 case 11 when compacts: log.Clean(); break;
                 case 12 when random.Next(4) == 0:
                     log.Log.OnHighWatermark(log.Log.Flush());
-                    log.Log.AdvanceLogStartOffset(ends[random.Next(ends.Count / 2)]);
+                    log.Log.AdvanceLogStartOffset(endOffsets[random.Next(endOffsets.Count / 2)]);
                     break;
                 case 13 when random.Next(3) == 0:
-                    var cut = ends[^random.Next(1, Math.Min(4, ends.Count) + 1)];
-                    if (cut >= Math.Max(log.Log.CompactedOffset, log.Log.LogStartOffset))
+                    var truncationOffset = endOffsets[^random.Next(1, Math.Min(4, endOffsets.Count) + 1)];
+                    if (truncationOffset >= Math.Max(log.Log.CompactedOffset, log.Log.LogStartOffset))
                     {
-                        LoseFrom(cut);
+                        TruncateLog(truncationOffset);
                     }
 
                     break;
@@ -66,7 +66,7 @@ public sealed class KeyIndexTests
                     log.Log.Dispose();
                     log.Fixture.Disk.Crash(random);
                     log.Fixture.Replace(log.Fixture.Open(cleanShutdown: false, recoveryPoint, start, cleaned));
-                    LoseFrom(ends.Last(end => end <= log.Log.LogEndOffset));
+                    TruncateLog(endOffsets.Last(end => end <= log.Log.LogEndOffset));
                     break;
                 case 15 when ListRunFiles(log) is [_, ..] files && random.Next(2) == 0:
                     FileDamage.Apply(log.Fixture.Disk, files[random.Next(files.Count)], random);
@@ -74,9 +74,9 @@ public sealed class KeyIndexTests
                 case 16 or 17: AdvanceKeyIndex(log.Log, flushEntries: random.Next(1, 100)); break;
                 case 18: await CheckAsync(); break;
             }
-            if (log.Log.LogEndOffset > ends[^1])
+            if (log.Log.LogEndOffset > endOffsets[^1])
             {
-                ends.Add(log.Log.LogEndOffset);
+                endOffsets.Add(log.Log.LogEndOffset);
             }
         }
         await CheckAsync();
@@ -98,12 +98,12 @@ public sealed class KeyIndexTests
             return records;
         }
 
-        // Later records take the same offsets in the same epoch, before the index has looked.
-        void LoseFrom(long offset)
+        // Later appends reuse the truncated offsets in the same epoch, before the key index sees the truncation.
+        void TruncateLog(long offset)
         {
             log.Log.TruncateTo(offset);
             log.Log.Flush();
-            ends.RemoveAll(end => end > offset);
+            endOffsets.RemoveAll(end => end > offset);
             foreach (var key in keys)
             {
                 versions[key] = KeyVersion.None;
@@ -112,13 +112,13 @@ public sealed class KeyIndexTests
 
         async Task CheckAsync()
         {
-            var all = log.Read(committedOnly: true)
+            var recordsByKey = log.Read(committedOnly: true)
                 .Where(record => record.Offset >= log.Log.LogStartOffset)
                 .ToLookup(record => record.Key);
             foreach (var key in keys)
             {
                 var from = random.Next(2) * random.NextInt64(log.Log.LogEndOffset + 1);
-                var expected = all[key].ToList();
+                var expected = recordsByKey[key].ToList();
                 var (version, found) = await ReadAsync(log.Log, key, from, pageRecords: random.Next(1, 300));
                 Assert.Equal(expected.Where(record => record.Offset >= from), found);
                 Assert.Equal(expected.LastOrDefault()?.Offset ?? log.Log.LogStartOffset - 1, version);
@@ -133,7 +133,7 @@ public sealed class KeyIndexTests
     [Fact]
     public async Task A_lookup_among_many_keys_reads_a_few_pages()
     {
-        // More pages than a run has fences, and one key that fills many of them.
+        // Enough keys that a run (an index file) has more pages than fence pointers. The key "hot" fills many pages.
         const int Keys = 600_000;
         var log = new CompactedLog(Indexed);
         for (var first = 0; first < Keys; first += 1000)
@@ -153,6 +153,8 @@ public sealed class KeyIndexTests
             Assert.True(log.Log.Keys.TryFindLast(HashOf($"missing {key}"), 0, Keys, out found));
             Assert.Null(found);
         }
+
+        // Each iteration makes two lookups, and a lookup may take two reads on average.
         Assert.InRange(reads, 1, 2 * 2 * Keys / 350);
         Assert.Equal(
             Enumerable.Range(2001, (Keys / 50) - 2001).Select(index => index * 50L),

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// A batch's CRC does not cover its leader epoch, so a rebuilt list of epochs must still expose a changed one.
+/// A batch's CRC does not cover its leader epoch. A corrupted epoch must be detected even when the list of leader
+/// epochs was rebuilt from the batches.
 /// </summary>
 public sealed class LeaderEpochRebuildTests
 {

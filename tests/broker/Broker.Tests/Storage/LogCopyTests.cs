@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A partition's log is copied beside itself into another directory, and takes its own place there.</summary>
+/// <summary>Moving a log between log directories: a copy, the future log, catches up and replaces the source.</summary>
 public sealed class LogCopyTests : IDiskErrorSink
 {
     private const string Cluster = "AAAAAAAAAAAAAAAAAAAAAQ";
@@ -98,7 +98,7 @@ public sealed class LogCopyTests : IDiskErrorSink
             source.TruncateTo(6);
             for (var batch = 0; batch < 6; batch++)
             {
-                // In writes of their own, of which a crash keeps some.
+                // Copy each batch in a separate write, so that the crash can lose some batches and keep others.
                 Append(source, 2, 1);
                 Finish(source, other.Futures[Orders]);
             }
@@ -106,10 +106,10 @@ public sealed class LogCopyTests : IDiskErrorSink
             source.Flush();
             other.Dispose();
             _disk.Crash(new Random(seed));
-            using var again = Open($"/other{seed}");
+            using var reopened = Open($"/other{seed}");
             Assert.True(
-                LogCopy.IsPartOf(again.Futures[Orders], source), $"seed {seed}: {again.Futures[Orders].LogEndOffset}");
-            Finish(source, again.Futures[Orders]);
+                LogCopy.IsPartOf(reopened.Futures[Orders], source), $"seed {seed}: {reopened.Futures[Orders].LogEndOffset}");
+            Finish(source, reopened.Futures[Orders]);
         }
     }
 
@@ -150,8 +150,8 @@ public sealed class LogCopyTests : IDiskErrorSink
     }
 
     /// <summary>
-    /// The machine stops at some step of the disk, in the middle of a move or of the appends, truncations and deletions
-    /// beside it.
+    /// The machine crashes at a random disk operation, during a move or during the appends, truncations and deletions
+    /// that are interleaved with the move.
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -167,29 +167,28 @@ public sealed class LogCopyTests : IDiskErrorSink
             _disk.Fault = null;
             using var directory = Open("/data");
             using var other = Open("/data2");
-            var (home, away) = ResolveDuplicateLogs(directory, other, random);
-            var log = home.Logs.TryGetValue(Orders, out var there) ? there : home.OpenLog(Orders, Settings);
+            var (source, target) = ResolveDuplicateLogs(directory, other, random);
+            var log = source.Logs.TryGetValue(Orders, out var existingLog) ? existingLog : source.OpenLog(Orders, Settings);
             var bytes = LogFixture.ReadAll(log);
             Assert.True(
                 log.LogStartOffset >= start, $"the log starts at {log.LogStartOffset}, and was moved to {start}");
             Assert.True(
                 bytes.AsSpan().IndexOf(GetBatchesFrom(flushed, log.LogStartOffset)) == 0,
                 $"life {life}: what was flushed is not all there: {Describe(flushed)} of {log.LogStartOffset} to {log.LogEndOffset}, {Describe(bytes)}");
-            var left = random.Next(1, 160);
+            var operationsUntilCrash = random.Next(1, 160);
             _disk.Fault = (_, _) =>
             {
-                left--;
-                if (left < 0)
+                operationsUntilCrash--;
+                if (operationsUntilCrash < 0)
                 {
                     throw new IOException("The machine has stopped.");
                 }
             };
             try
             {
-                // Whoever leads after a crash does so in a new epoch: what it lost must not be taken for what it writes
-                // next.
+                // After a crash the leader uses a new epoch, so that new records cannot be confused with lost ones.
                 epoch++;
-                RunRandomSteps(log, home, away, random, ref flushed, ref start, ref epoch);
+                RunRandomSteps(log, source, target, random, ref flushed, ref start, ref epoch);
             }
             catch (IOException)
             {
@@ -201,11 +200,11 @@ public sealed class LogCopyTests : IDiskErrorSink
         }
     }
 
-    /// <summary>In the two named ones, the crash takes back a move of the log start.</summary>
+    /// <summary>With seeds 168 and 877, the crash undoes an advance of the log start offset.</summary>
     public static TheoryData<int> Seeds() => [.. TestProfile.Seeds(usual: 150, nightly: 15_000).Union([168, 877])];
 
     private static void RunRandomSteps(
-        Log log, LogDirectory home, LogDirectory away, Random random, ref byte[] flushed, ref long start, ref int epoch)
+        Log log, LogDirectory source, LogDirectory target, Random random, ref byte[] flushed, ref long start, ref int epoch)
     {
         for (var step = 0; step < MaxSteps; step++)
         {
@@ -213,28 +212,28 @@ public sealed class LogCopyTests : IDiskErrorSink
             {
                 case 0 when log.LogEndOffset > 0 && random.Next(4) == 0:
                     log.AdvanceLogStartOffset(random.NextInt64(log.LogStartOffset, log.LogEndOffset + 1));
-                    home.WriteCheckpoints();
+                    source.WriteCheckpoints();
                     start = log.LogStartOffset;
                     break;
                 case 1:
                     log.Flush();
-                    home.WriteCheckpoints();
+                    source.WriteCheckpoints();
                     flushed = LogFixture.ReadAll(log);
                     break;
-                case 2 when new LogCopy(log, away.OpenFuture(Orders, TopicId, Settings)).Lag < 3:
-                    new LogCopy(log, away.Futures[Orders]).Finish(Piece);
-                    var whole = LogFixture.ReadAll(log);
-                    var moved = away.PromoteFuture(log, Settings);
-                    // Whole and durable, before anything else happens.
-                    flushed = whole;
-                    away.WriteCheckpoints();
-                    away.WriteCheckpoints();
-                    home.DeleteLog(Orders);
+                case 2 when new LogCopy(log, target.OpenFuture(Orders, TopicId, Settings)).Lag < 3:
+                    new LogCopy(log, target.Futures[Orders]).Finish(Piece);
+                    var allBatches = LogFixture.ReadAll(log);
+                    var moved = target.PromoteFuture(log, Settings);
+                    // The promoted log must already be complete and durable.
+                    flushed = allBatches;
+                    target.WriteCheckpoints();
+                    target.WriteCheckpoints();
+                    source.DeleteLog(Orders);
                     log = moved;
-                    (home, away) = (away, home);
+                    (source, target) = (target, source);
                     break;
                 case 3 or 4:
-                    new LogCopy(log, away.OpenFuture(Orders, TopicId, Settings)).Step(Piece);
+                    new LogCopy(log, target.OpenFuture(Orders, TopicId, Settings)).Step(Piece);
                     break;
                 default:
                     epoch += random.Next(6) == 0 ? 1 : 0;
@@ -245,7 +244,8 @@ public sealed class LogCopyTests : IDiskErrorSink
     }
 
     /// <summary>
-    /// As a start does: the log with the later epoch stays, or else the longer one, and hands its start on.
+    /// Imitates broker startup: keeps the log with the later epoch, or else the longer log. That log inherits the start
+    /// offset of the deleted one.
     /// </summary>
     private static (LogDirectory Home, LogDirectory Away) ResolveDuplicateLogs(
         LogDirectory directory, LogDirectory other, Random random)
@@ -255,21 +255,21 @@ public sealed class LogCopyTests : IDiskErrorSink
             return other.Logs.ContainsKey(Orders) ? (other, directory) : (directory, other);
         }
 
-        // A crash just at the swap: nothing was appended to either since, but the old one may have lost what it had not
-        // flushed.
+        // Both logs exist, so the crash hit the swap. Neither log was appended to since, but the old log may have lost
+        // its unflushed records.
         var order = (first.LeaderEpochs.Latest ?? -1, first.LogEndOffset).CompareTo(
             (second.LeaderEpochs.Latest ?? -1, second.LogEndOffset));
         var isFirst = order > 0 || (order == 0 && random.Next(2) == 0);
-        var (home, away) = isFirst ? (directory, other) : (other, directory);
+        var (winner, loser) = isFirst ? (directory, other) : (other, directory);
         Assert.True(
-            LogCopy.IsPartOf(away.Logs[Orders], home.Logs[Orders]), $"{first.LogEndOffset} and {second.LogEndOffset}");
-        home.Logs[Orders].AdvanceLogStartOffset(away.Logs[Orders].LogStartOffset);
-        home.WriteCheckpoints();
-        away.DeleteLog(Orders);
-        return (home, away);
+            LogCopy.IsPartOf(loser.Logs[Orders], winner.Logs[Orders]), $"{first.LogEndOffset} and {second.LogEndOffset}");
+        winner.Logs[Orders].AdvanceLogStartOffset(loser.Logs[Orders].LogStartOffset);
+        winner.WriteCheckpoints();
+        loser.DeleteLog(Orders);
+        return (winner, loser);
     }
 
-    /// <summary>The batches that reach to an offset or beyond it.</summary>
+    /// <summary>Skips the batches that end before <paramref name="offset"/>.</summary>
     private static byte[] GetBatchesFrom(byte[] batches, long offset)
     {
         var at = 0;

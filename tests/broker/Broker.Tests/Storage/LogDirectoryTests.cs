@@ -40,6 +40,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
             (2L, 5L, 7L),
             (second.Logs[Orders].LogStartOffset, second.Logs[Orders].LogEndOffset, second.Logs[Bills].LogEndOffset));
         Assert.Equal(0, second.Logs[Orders].Recovery.SegmentsChecked);
+        // Lines of a checkpoint file: version, entry count, "topic partition offset" entries, checksum entry.
         Assert.Matches(@"^0\n2\norders 0 2\n#crc32c 0 \d+\n$", ReadText(OffsetCheckpoint.LogStartOffsets));
         Assert.Matches(@"^0\n3\nbills 3 7\norders 0 5\n#crc32c 0 \d+\n$", ReadText(OffsetCheckpoint.RecoveryPoints));
         second.Dispose();
@@ -55,7 +56,7 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         first.Logs[Orders].OnHighWatermark(3);
         first.Close();
         var second = Open();
-        // A timer of whoever had it before may still be running.
+        // The checkpoint timer of the previous owner may still fire after the directory is closed.
         first.Logs[Orders].OnHighWatermark(4);
         first.WriteCheckpoints();
         Assert.StartsWith("0\n2\norders 0 3\n", ReadText(OffsetCheckpoint.HighWatermarks), StringComparison.Ordinal);
@@ -112,10 +113,10 @@ public sealed class LogDirectoryTests : IDiskErrorSink
         directory.OpenLog(Orders, new LogSettings()).Append(Batches.Plain(), 0);
         directory.OpenLog(Bills, new LogSettings()).Append(Batches.Plain(), 0);
         var deleted = directory.Logs[Orders];
-        using var held = deleted.Read(0, 1, 1000, true, out _)!;
+        using var openSlice = deleted.Read(0, 1, 1000, true, out _)!;
         directory.DeleteLog(Orders);
         // An active reader continues, and a late one gets an error; neither is a fault of the disk.
-        Assert.NotEmpty(held.ToArray());
+        Assert.NotEmpty(openSlice.ToArray());
         Assert.Null(deleted.Read(0, 1, 1000, true, out var late));
         Assert.Equal(ErrorCode.NotLeaderOrFollower, late.Error);
         Assert.Empty(_failures);
@@ -148,12 +149,12 @@ public sealed class LogDirectoryTests : IDiskErrorSink
 
         directory.Dispose();
         _disk.Crash(random);
-        using var again = Open();
-        Assert.False(again.WasCleanShutdown);
-        var report = again.LoadLogs(_ => new LogSettings(), 2);
-        Assert.InRange(again.Logs[Orders].LogEndOffset, 10, 20);
-        Assert.InRange(again.Logs[Orders].Recovery.SegmentsChecked, 1, 4);
-        Assert.Equal(again.Logs[Orders].Recovery.IsClean, !report.Repaired.ContainsKey(Orders));
+        using var reopened = Open();
+        Assert.False(reopened.WasCleanShutdown);
+        var report = reopened.LoadLogs(_ => new LogSettings(), 2);
+        Assert.InRange(reopened.Logs[Orders].LogEndOffset, 10, 20);
+        Assert.InRange(reopened.Logs[Orders].Recovery.SegmentsChecked, 1, 4);
+        Assert.Equal(reopened.Logs[Orders].Recovery.IsClean, !report.Repaired.ContainsKey(Orders));
     }
 
     [Fact]

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>A partition's log on a disk in memory, with a clock and a seed of its own.</summary>
+/// <summary>A partition's log on an in-memory disk, with a fake clock and seeded randomness.</summary>
 internal sealed class LogFixture : IDiskErrorSink
 {
     public static readonly string Folder = Path.GetFullPath("/data/orders-0");
@@ -33,13 +33,13 @@ internal sealed class LogFixture : IDiskErrorSink
 
     public Log Reopen()
     {
-        // What the log directory's checkpoint would say.
+        // A broker would read this offset from the log directory's checkpoint.
         var logStartOffset = Log.LogStartOffset;
         Log.Close();
         return Log = Open(cleanShutdown: true, 0, logStartOffset);
     }
 
-    /// <summary>Power loss, then a start that knows the recovery point of the last checkpoint.</summary>
+    /// <summary>Simulates a power loss, then recovers the log from the given or the current recovery point.</summary>
     public Log CrashAndReopen(long? recoveryPoint = null)
     {
         var point = recoveryPoint ?? Log.RecoveryPoint;

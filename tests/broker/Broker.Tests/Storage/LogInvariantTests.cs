@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>The log asserts only what its own code guarantees. A violation would end the test process.</summary>
+/// <summary>Damaged data must not trigger the log's internal assertions, which would end the test process.</summary>
 public sealed class LogInvariantTests
 {
     [Theory]

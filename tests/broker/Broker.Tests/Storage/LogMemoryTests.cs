@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Storage;
 
-/// <summary>Other tests would be in the numbers, so none runs beside these.</summary>
+/// <summary>Runs alone, because allocations of parallel tests would distort the memory measurements.</summary>
 [CollectionDefinition(nameof(LogMemoryTests), DisableParallelization = true)]
 [Collection(nameof(LogMemoryTests))]
 public sealed class LogMemoryTests : IDiskErrorSink, IDisposable

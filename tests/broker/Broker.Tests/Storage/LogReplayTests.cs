@@ -42,7 +42,8 @@ public sealed class LogReplayTests
     {
         var fixture = new LogFixture(new LogSettings { SegmentBytes = 200 });
         fixture.Append(CreateBatch(0, CompressionCodec.None));
-        // More offsets in between are gone, as by compaction, than a segment can span: a read looks into both segments.
+        // Leave an offset gap, as compaction does, that is too large for one segment. A read that starts in the gap
+        // then searches both segments.
         using var later = new RecordBatchBuilder { BaseOffset = 1L << 32, LeaderEpoch = 0 };
         Assert.Equal(ErrorCode.None, fixture.Log.AppendAsFollower(later.Add(1_000, null, new byte[100]).Build()).Error);
         Assert.Equal(2, fixture.Log.SegmentCount);

@@ -5,13 +5,14 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// Seeded runs of a log's operations, each of which may meet a shortage at any step, against a log that meets none.
+/// Runs seeded log operations under injected resource shortages (disk space, file descriptors, memory), and compares
+/// the result with a reference log that has no shortages.
 /// </summary>
 public sealed class LogShortageTests
 {
     private const int Steps = 200;
 
-    /// <summary>The last two cut the power after an interrupted truncation of a transaction index.</summary>
+    /// <summary>Seeds 2112 and 2797 cut the power after an interrupted truncation of a transaction index.</summary>
     public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 60, nightly: 3_000).Union([2112, 2797]));
 
     [Theory]
@@ -35,6 +36,7 @@ public sealed class LogShortageTests
     [InlineData("Files")]
     public void A_compaction_that_meets_a_shortage_at_any_step_loses_no_key(string resource)
     {
+        // Start the shortage one step later each time, until the compaction finishes without hitting it.
         for (var step = 0; ; step++)
         {
             var log = CreateDirtyLog();
@@ -206,7 +208,7 @@ public sealed class LogShortageTests
             var offset = Log.LogEndOffset;
             Apply(log =>
             {
-                // A log recognizes no repeated marker.
+                // The log does not deduplicate markers, so a retry must not append the marker again.
                 if (log.LogEndOffset == offset)
                 {
                     log.Append(Batches.Marker(_producer, 0, commit: false), _epoch, AppendOrigin.Coordinator);
@@ -214,7 +216,7 @@ public sealed class LogShortageTests
             });
         }
 
-        /// <summary>As a follower does it.</summary>
+        /// <summary>Truncates with the same steps as a follower: truncate, flush, lower the checkpoints.</summary>
         private void Truncate()
         {
             var offset = _random.NextInt64(Log.HighWatermark, Log.LogEndOffset + 3);
@@ -264,7 +266,7 @@ public sealed class LogShortageTests
             RetryOnShortage(() => operation(Log));
         }
 
-        /// <summary>Each attempt, and each reopening before it, may meet a new shortage.</summary>
+        /// <summary>Any attempt, including the reopening of an interrupted log, may hit a new shortage.</summary>
         private void RetryOnShortage(Action operation)
         {
             for (var attempt = 0; ; attempt++)

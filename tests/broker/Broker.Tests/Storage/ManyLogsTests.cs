@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// The disk work that a log directory saves on new and idle logs, and what a power cut makes of that.
+/// A log directory skips syncs and writes for new and idle logs. Tests these savings and their safety in a power cut.
 /// </summary>
 public sealed class ManyLogsTests : IDiskErrorSink
 {
@@ -114,7 +114,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
                 Assert.True(error is null || (error is LogIOException && operationsLeft < 0), $"{error}");
             }
 
-            // Sometimes only the process ends.
+            // One run in four is a process kill without a power cut, so unsynced data survives.
             if (random.Next(4) == 0)
             {
                 continue;
@@ -221,7 +221,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         var first = Load();
         Create(first, Orders, Guid.NewGuid());
         first.DeleteLog(Orders);
-        // Earlier versions write only the log's own file.
+        // Earlier versions write the topic id only to the log's metadata file, not to the directory's topic id file.
         var log = first.OpenLog(Orders, Settings);
         log.WriteTopicId(Guid.NewGuid());
         log.Append(Batches.Plain(1), 0);
@@ -287,7 +287,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         using (var recovered = Load())
         {
             _disk.Fault = null;
-            // A follower copies more of the older epoch, where the file still lists the dropped one.
+            // As a follower, append more of epoch 1 while the epoch file still lists epoch 2, which recovery dropped.
             recovered.Logs[Orders].Append(Batches.Plain(1), 1);
             recovered.Logs[Orders].FlushRecords();
             recovered.WriteCheckpoints();
@@ -386,7 +386,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         Create(directory, Orders, ids[Orders]).Append(Batches.Plain(1), 0);
         if (!appends)
         {
-            // The first write of a process replaces the file.
+            // After a restart, the first write replaces the topic id file instead of appending to it.
             directory.Close();
             directory = Load();
         }
@@ -422,7 +422,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
             var log = directory.Logs.GetValueOrDefault(partition);
             var end = (int)(log?.LogEndOffset ?? 0);
             Assert.InRange(end, written.Flushed, written.Epochs.Count);
-            // The broker marks the successor of a missing log as incomplete.
+            // A missing log is acceptable: the broker creates a replacement and marks it as incomplete.
             Assert.True(log is null || log.MayBeIncomplete || end == written.Epochs.Count);
             written.Epochs.RemoveRange(end, written.Epochs.Count - end);
             if (log is null || end == 0)
@@ -483,6 +483,7 @@ public sealed class ManyLogsTests : IDiskErrorSink
         return directory!;
     }
 
+    /// <summary>The expected state of one partition.</summary>
     private sealed record Written(Guid TopicId)
     {
         /// <summary>The leader epoch of each offset.</summary>

@@ -35,12 +35,12 @@ public sealed class MirroredAppendTests
         };
         log.AppendAsFollower(history == "follower" ? LogFixture.ReadAll(_fixture.Log) : []);
 
-        Assert.Equal((5, true), Result(Batches.Idempotent(Producer, 0, 0)));
-        Assert.Equal((6, false), Result(Batches.Idempotent(Producer, 0, 1)));
-        Assert.Equal((7, false), Result(Batches.Idempotent(Producer + 1, epoch: 0, 0, transactional: true)));
-        Assert.Equal((8, false), Result(Batches.Marker(Producer + 1, 0, commit: true), AppendOrigin.Coordinator));
+        Assert.Equal((5, true), Append(Batches.Idempotent(Producer, 0, 0)));
+        Assert.Equal((6, false), Append(Batches.Idempotent(Producer, 0, 1)));
+        Assert.Equal((7, false), Append(Batches.Idempotent(Producer + 1, epoch: 0, 0, transactional: true)));
+        Assert.Equal((8, false), Append(Batches.Marker(Producer + 1, 0, commit: true), AppendOrigin.Coordinator));
 
-        (long, bool) Result(byte[] batch, AppendOrigin origin = AppendOrigin.Client)
+        (long, bool) Append(byte[] batch, AppendOrigin origin = AppendOrigin.Client)
         {
             var result = log.Append(batch, 1, origin);
             return (result.BaseOffset, result.IsDuplicate);

@@ -28,7 +28,7 @@ public sealed class MissedTombstoneTests
     [Fact]
     public void A_copy_that_holds_records_of_an_aborted_transaction_restarts()
     {
-        // The producer's next sequence is 0.
+        // The sequence wraps after int.MaxValue, so the producer's next transaction can start at sequence 0.
         _source.Fixture.Append(Batches.Idempotent(7, 0, int.MaxValue, transactional: true));
         Copy();
         _source.Fixture.Append(Batches.Marker(7, 0, commit: false), origin: AppendOrigin.Coordinator);
@@ -39,7 +39,8 @@ public sealed class MissedTombstoneTests
     }
 
     /// <summary>
-    /// A marker stays as long as a record of its transaction does, so it may go long after later tombstones.
+    /// Compaction keeps a marker as long as any record of its transaction remains. The marker may therefore be removed
+    /// long after tombstones with higher offsets.
     /// </summary>
     [Fact]
     public void A_copy_restarts_when_a_marker_goes_below_the_offset_that_it_has_adopted()

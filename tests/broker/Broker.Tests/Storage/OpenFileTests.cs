@@ -31,14 +31,14 @@ public sealed class OpenFileTests
         var fixture = CreateFixture(Segments);
         fixture.Reopen();
         fixture.Disk.OpenFiles = new OpenFiles(max: 4);
-        using var held = fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _);
+        using var openSlice = fixture.Log.Read(0, long.MaxValue, 1000, atLeastOneBatch: true, out _);
         var expected = fixture.Disk.Content(LogFiles.Path(LogFixture.Folder, 0, LogFiles.LogSuffix));
         LogFixture.ReadAll(fixture.Log);
         Assert.InRange(fixture.Disk.Handles, 1, 5);
         fixture.Log.AdvanceLogStartOffset(fixture.Log.LogEndOffset);
         fixture.Time.Advance(TimeSpan.FromDays(1));
         fixture.Log.DeleteFilesDue();
-        Assert.Equal(expected, held!.ToArray());
+        Assert.Equal(expected, openSlice!.ToArray());
         Assert.Empty(fixture.Failures);
     }
 
@@ -103,11 +103,12 @@ public sealed class OpenFileTests
     }
 }
 
-/// <summary>The limit is the process's own, so no other test runs beside this one.</summary>
+/// <summary>Runs alone, because the file descriptor limit applies to the whole process.</summary>
 [CollectionDefinition(nameof(FileDescriptorLimitTests), DisableParallelization = true)]
 [Collection(nameof(FileDescriptorLimitTests))]
 public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposable
 {
+    // RLIMIT_NOFILE on Linux.
     private const int DescriptorLimit = 7;
     private readonly string _directory = Directory.CreateTempSubdirectory("milena-descriptors-").FullName;
     private readonly List<SafeHandle> _taken = [];
@@ -134,7 +135,7 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
             log.Append(Batches.Plain(), leaderEpoch: 0);
         }
 
-        // The runtime loads what these need from files, too.
+        // Warm up these code paths, because the runtime also needs descriptors to load them.
         Assert.NotEmpty(LogFixture.ReadAll(logs[0]));
         directory!.WriteCheckpoints();
 
@@ -142,6 +143,7 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         Assert.Equal(0, SetLimit(DescriptorLimit, before with { Current = 400 }));
         try
         {
+            // Appends and checkpoints succeed while there are idle files to close.
             ExhaustFileDescriptors();
             foreach (var log in logs)
             {
@@ -149,6 +151,8 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
             }
 
             directory.WriteCheckpoints();
+
+            // With no idle file left, operations fail.
             ExhaustFileDescriptors();
             while (PhysicalDisk.Instance.OpenFiles.TryCloseOne())
             {
@@ -191,7 +195,7 @@ public sealed partial class FileDescriptorLimitTests : IDiskErrorSink, IDisposab
         }
         catch (IOException error) when (FileDescriptors.AreExhausted(error))
         {
-            // That was all of them.
+            // All descriptors are now in use.
         }
     }
 

@@ -9,7 +9,7 @@ public sealed class PageCacheEvictionTests
 {
     private const int MiB = 1 << 20;
 
-    // In bytes from the log's beginning.
+    // The evicted byte ranges, as positions from the start of the log.
     private readonly List<(long From, long To)> _evicted = [];
     private long _cached = long.MaxValue;
 
@@ -20,7 +20,7 @@ public sealed class PageCacheEvictionTests
         var appended = Append(log, batches: 60);
         Assert.True(log.SegmentCount > 3);
         Assert.True(_cached >= 10 * MiB, $"Only {_cached} bytes stayed.");
-        // Between two steps as much may be added as a step takes.
+        // Eviction runs in steps, so the cache can exceed its target by the size of one step.
         Assert.InRange(appended - GetEvictedPrefixLength(), 10 * MiB, 19 * MiB);
     }
 
@@ -84,7 +84,7 @@ public sealed class PageCacheEvictionTests
         return log;
     }
 
-    /// <summary>Where the first byte lies that was never evicted.</summary>
+    /// <summary>Returns the position of the first byte that was never evicted.</summary>
     private long GetEvictedPrefixLength() =>
         _evicted.Order().Aggregate(0L, (end, entry) => entry.From <= end ? Math.Max(end, entry.To) : end);
 

@@ -13,9 +13,9 @@ public sealed class ProducerStateTests
     {
         Append(sequence: 0, records: 3);
         Append(sequence: 3, records: 2);
-        var again = Append(sequence: 0, records: 3);
+        var retry = Append(sequence: 0, records: 3);
         Assert.Equal(
-            (ErrorCode.None, true, 0L, 2L), (again.Error, again.IsDuplicate, again.BaseOffset, again.LastOffset));
+            (ErrorCode.None, true, 0L, 2L), (retry.Error, retry.IsDuplicate, retry.BaseOffset, retry.LastOffset));
         Assert.Equal(5, _fixture.Log.LogEndOffset);
     }
 
@@ -55,7 +55,7 @@ public sealed class ProducerStateTests
 
     [Theory]
     [InlineData(1 << 20)]
-    // Each batch in a segment of its own, and a snapshot with each.
+    // So small that each batch gets its own segment and producer snapshot.
     [InlineData(100)]
     public void They_are_remembered_by_a_log_that_is_opened_again(int segmentBytes)
     {
@@ -71,8 +71,8 @@ public sealed class ProducerStateTests
         _fixture.Reopen();
         for (var i = 3; i < 8; i++)
         {
-            var again = Append(sequence: i);
-            Assert.Equal((true, 3L * i), (again.IsDuplicate, again.BaseOffset));
+            var retry = Append(sequence: i);
+            Assert.Equal((true, 3L * i), (retry.IsDuplicate, retry.BaseOffset));
             Assert.True(_fixture.Append(Batches.Idempotent(2, 0, i)).IsDuplicate);
         }
 
@@ -213,15 +213,15 @@ public sealed class ProducerStateTests
     public void A_marker_that_comes_twice_does_not_end_the_next_transaction()
     {
         _fixture.Append(Batches.Idempotent(1, 0, 0, transactional: true));
-        Assert.Equal(ErrorCode.None, End(epoch: 1));
-        Assert.Equal(ErrorCode.None, End(epoch: 1));
+        Assert.Equal(ErrorCode.None, AppendCommitMarker(epoch: 1));
+        Assert.Equal(ErrorCode.None, AppendCommitMarker(epoch: 1));
         _fixture.Log.OnHighWatermark(3);
         _fixture.Append(Batches.Idempotent(1, 1, 0, transactional: true));
-        Assert.Equal(ErrorCode.InvalidProducerEpoch, End(epoch: 1));
+        Assert.Equal(ErrorCode.InvalidProducerEpoch, AppendCommitMarker(epoch: 1));
         Assert.Equal(3, _fixture.Log.FirstUnstableOffset);
-        Assert.Equal(ErrorCode.None, End(epoch: 2));
+        Assert.Equal(ErrorCode.None, AppendCommitMarker(epoch: 2));
 
-        ErrorCode End(short epoch) =>
+        ErrorCode AppendCommitMarker(short epoch) =>
             _fixture.Log.Append(Batches.Marker(1, epoch, commit: true), 0, AppendOrigin.Coordinator, Log.EarlierEpoch)
                 .Error;
     }
@@ -229,6 +229,7 @@ public sealed class ProducerStateTests
     [Fact]
     public void Aborted_transactions_are_listed_for_the_offsets_that_they_touch()
     {
+        // The trailing comments give the offsets.
         AppendTransactional(1, 0);                                                            // 0
         AppendTransactional(2, 0);                                                            // 1
         _fixture.Append(Batches.Marker(1, 0, commit: false), origin: AppendOrigin.Coordinator);     // 2

@@ -32,8 +32,8 @@ public sealed class ReplicaCompactionTests
         Assert.InRange(run.Passes, 1, Steps);
     }
 
-    /// <param name="ProducerId">-1 where the batch is no part of a transaction.</param>
-    /// <param name="Commits">Null for records; what a marker says.</param>
+    /// <param name="ProducerId">-1 if the batch is not transactional.</param>
+    /// <param name="Commits">True for a commit marker, false for an abort marker, null for a data record.</param>
     private sealed record Written(long Offset, long ProducerId, bool? Commits, string Key, string? Value);
 
     private sealed class Run
@@ -86,7 +86,7 @@ public sealed class ReplicaCompactionTests
                     AssertBothHoldWhatWasWritten();
                     break;
                 case 19 when _random.Next(2) == 0:
-                    // More than delete.retention.ms, however far the follower is behind.
+                    // Let delete.retention.ms expire, even if the follower is far behind.
                     AdvanceMs(Hour);
                     break;
                 default:
@@ -181,7 +181,7 @@ public sealed class ReplicaCompactionTests
             _written.Add(new Written(offset, producerId, commits, "", null));
         }
 
-        // Sequences are not what this is about.
+        // Appends as a coordinator to skip the sequence checks, which this test does not cover.
         private long Append(byte[] batch)
         {
             var result = _leader.Append(batch, _epoch, AppendOrigin.Coordinator);

@@ -5,13 +5,14 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// A log under the name of one that is gone: the directory's files know partitions by name, and must not mix them up.
+/// A new log reuses the name of a deleted log. The directory's checkpoint files identify partitions by name, so the
+/// state of the deleted log must not be applied to the new one.
 /// </summary>
 public sealed class ReusedLogNameTests : IDiskErrorSink
 {
     private static readonly TopicPartition Orders = new("orders", 0);
 
-    // On Windows, no folder is renamed during a flush, so the flush cannot outlast its log.
+    // Linux rules are required: Windows cannot rename a folder during a flush, so a log cannot be deleted mid-flush.
     private readonly FaultyDisk _disk = new(DiskRules.Of("linux"));
 
     [Fact]
@@ -171,7 +172,7 @@ public sealed class ReusedLogNameTests : IDiskErrorSink
 
     void IDiskErrorSink.DiskFailed(string logDirectory, Exception error) => Assert.Fail($"{logDirectory}: {error}");
 
-    /// <summary>Does something while the flush of a log waits for the disk. The flush may fail then.</summary>
+    /// <summary>Runs the action while a flush of the log is syncing. A failure of the flush is ignored.</summary>
     private void WhileFlushing(Log log, Action action)
     {
         _disk.Fault = (operation, path) =>

@@ -5,8 +5,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// Seeded runs with truncations and crashes: what is found by timestamp must follow from the records that the log
-/// holds.
+/// Seeded runs with truncations and crashes: timestamp lookups must agree with the records in the log.
 /// </summary>
 public sealed class TimestampCrashTests
 {
@@ -53,7 +52,7 @@ public sealed class TimestampCrashTests
         }
     }
 
-    /// <summary>The closing entry is written when the segment is sealed, and synced only with what follows.</summary>
+    /// <summary>The last index entry is written when the segment is sealed, but only a later flush syncs it.</summary>
     [Fact]
     public void A_sealed_segment_whose_last_time_index_entry_a_crash_took_is_still_searched()
     {
@@ -67,7 +66,8 @@ public sealed class TimestampCrashTests
         for (var start = 0; start < 2; start++)
         {
             fixture.Log.Dispose();
-            // The second start finds what the first one made durable, and no longer looks below its recovery point.
+            // The first start must make the repaired index durable: the second start has a later recovery point and
+            // does not check this segment again.
             if (start == 0)
             {
                 fixture.Disk.SetContent(timeIndex, []);
@@ -95,14 +95,14 @@ public sealed class TimestampCrashTests
 
         fixture.Log.Flush();
         var timeIndex = LogFiles.Path(LogFixture.Folder, 0, LogFiles.TimeIndexSuffix);
-        var kept = fixture.Disk.Content(timeIndex);
+        var staleIndex = fixture.Disk.Content(timeIndex);
         fixture.Log.TruncateTo(3);
         fixture.Log.Roll();
         var truncated = fixture.Disk.Content(timeIndex);
-        Assert.True(truncated.Length < kept.Length);
+        Assert.True(truncated.Length < staleIndex.Length);
         fixture.Append(Batches.Plain(timestampMs: 50), leaderEpoch: 1);
         fixture.Log.Dispose();
-        fixture.Disk.SetContent(timeIndex, kept);
+        fixture.Disk.SetContent(timeIndex, staleIndex);
         fixture.Replace(fixture.Open(cleanShutdown: false, recoveryPoint: 3));
         Assert.Equal(truncated, fixture.Disk.Content(timeIndex));
         Assert.Equal(new TimestampOffset(102, 2, 0), fixture.Log.FindMaxTimestamp());

@@ -5,8 +5,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Storage;
 
 /// <summary>
-/// Seeded runs of transactions with crashes in between: what the log says about them must follow from the records that
-/// it holds.
+/// Seeded runs of transactions with crashes in between: the log's transaction state must agree with its records.
 /// </summary>
 public sealed class TransactionCrashTests
 {
@@ -59,14 +58,14 @@ public sealed class TransactionCrashTests
         fixture.Append(Batches.Marker(1, 0, commit: false), origin: AppendOrigin.Coordinator);
         fixture.Log.Flush();
         var index = LogFiles.Path(LogFixture.Folder, 0, LogFiles.TransactionIndexSuffix);
-        var kept = fixture.Disk.Content(index);
+        var staleIndex = fixture.Disk.Content(index);
         Assert.True(fixture.Log.TruncateTo(1));
         fixture.Log.Roll();
         fixture.Append(Batches.Plain(), leaderEpoch: 1);
         fixture.Log.Dispose();
-        // The truncation of the records reached the disk, that of the index did not; and all that is left below the
-        // recovery point was synced.
-        fixture.Disk.SetContent(index, kept);
+        // Simulate a crash in which the segment's truncation reached the disk but the index's truncation did not. All
+        // remaining records below the recovery point were synced.
+        fixture.Disk.SetContent(index, staleIndex);
         fixture.Replace(fixture.Open(cleanShutdown: false, recoveryPoint: 1));
         Assert.Empty(fixture.Log.AbortedTransactions(0, long.MaxValue));
         Assert.Equal((0L, 2L), (fixture.Log.FirstUnstableOffset, fixture.Log.LogEndOffset));
@@ -74,6 +73,7 @@ public sealed class TransactionCrashTests
     }
 
     [Theory]
+    // An index entry has 34 bytes: test a partial entry and a complete but invalid one.
     [InlineData(33)]
     [InlineData(34)]
     public void A_damaged_transaction_index_is_rebuilt_from_the_records_after_an_orderly_stop_too(int bytes)
@@ -104,7 +104,7 @@ public sealed class TransactionCrashTests
             1 when open.ContainsKey(producer) => Batches.Marker(producer, 0, commit: random.Next(2) == 0),
             _ => Batches.Idempotent(producer, 0, sequence: 0, records: random.Next(1, 3), transactional: true),
         };
-        // As a coordinator, which brings its own order: this is about transactions, not about sequences.
+        // Append as a coordinator to skip the sequence checks, which this test does not cover.
         Assert.Equal(ErrorCode.None, fixture.Append(batch, leaderEpoch, AppendOrigin.Coordinator).Error);
     }
 
@@ -132,7 +132,7 @@ public sealed class TransactionCrashTests
         {
             var expected = aborted.Where(each => each.LastOffset >= offset && each.FirstOffset < offset + 10)
                 .ToHashSet();
-            // More than the range needs does no harm; less would show a reader aborted records.
+            // Extra transactions are harmless, but a missing one would expose aborted records to consumers.
             Assert.Superset(expected, log.AbortedTransactions(offset, offset + 10).ToHashSet());
         }
     }

@@ -8,7 +8,7 @@ namespace Milena.Broker.Tests.Storage.Tiering;
 
 public sealed class DamagedSegmentTests
 {
-    /// <summary>The followers' segments are deleted for it, and may be the only whole ones.</summary>
+    /// <summary>Followers delete a segment once it counts as copied, and they may have the only intact copies.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

@@ -3,7 +3,7 @@ using Milena.Tier;
 
 namespace Milena.Broker.Tests.Storage.Tiering;
 
-/// <summary>A store in memory that fails in every way that stores do, while faults are enabled.</summary>
+/// <summary>An in-memory store that injects errors, partial writes, corruption and lost responses.</summary>
 internal sealed class FaultyStore(Random random) : ITierStore
 {
     private int _reads;
@@ -12,7 +12,7 @@ internal sealed class FaultyStore(Random random) : ITierStore
 
     public int Reads => _reads;
 
-    /// <summary>How many of ten operations fail.</summary>
+    /// <summary>The failure rate, from 0 (never) to 10 (every operation).</summary>
     public int Faults { get; set; }
 
     public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
@@ -51,8 +51,8 @@ internal sealed class FaultyStore(Random random) : ITierStore
             throw new FileNotFoundException(name);
         }
 
-        var left = bytes.AsMemory((int)Math.Min(position, bytes.Length));
-        var read = left[..Math.Min(left.Length, destination.Length)];
+        var remaining = bytes.AsMemory((int)Math.Min(position, bytes.Length));
+        var read = remaining[..Math.Min(remaining.Length, destination.Length)];
         read.CopyTo(destination);
         return Task.FromResult(read.Length);
     }
@@ -86,5 +86,6 @@ internal sealed class FaultyStore(Random random) : ITierStore
         }
     }
 
+    /// <summary>Returns the index of the fault to inject, or -1 for no fault.</summary>
     private int PickFault(int kinds) => random.Next(10) < Faults ? random.Next(kinds) : -1;
 }

@@ -8,12 +8,13 @@ namespace Milena.Broker.Tests.Storage.Tiering;
 public sealed class StoreUrlTests
 {
     /// <summary>
-    /// The list is taken for an object then, which is missing: http://minio:9000/bucket/bucket?list-type=2.
+    /// If the URL already contains the bucket, the server treats a list request as a request for a missing object:
+    /// http://minio:9000/bucket/bucket?list-type=2.
     /// </summary>
     [Fact]
     public async Task Is_failure_that_is_reported()
     {
-        // Responds everything by itself: nothing goes on to the address that it is given.
+        // The proxy answers every request with the injected fault and forwards nothing to this address.
         await using var server = await Connectors.Tests.S3.FaultyStore.StartAsync("http://127.0.0.1");
         server.Fault = (_, _) => (404, "NoSuchKey");
         var settings = new S3Settings

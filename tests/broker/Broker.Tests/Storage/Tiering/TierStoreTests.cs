@@ -8,7 +8,7 @@ using Milena.Tier;
 
 namespace Milena.Broker.Tests.Storage.Tiering;
 
-/// <summary>What copying relies on, of folders and of buckets alike.</summary>
+/// <summary>The contract that tiered storage relies on, tested for both folder stores and bucket stores.</summary>
 [Trait("Set", "Full")]
 public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectServer>, IDisposable
 {
@@ -69,9 +69,9 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
     [Fact]
     public Task A_folder_that_is_away_is_notified_of_once()
     {
-        var away = _folder + ".away";
+        var movedFolder = _folder + ".away";
         return CheckAsync(
-            new FolderTierStore(_folder), () => Directory.Move(_folder, away), () => Directory.Move(away, _folder));
+            new FolderTierStore(_folder), () => Directory.Move(_folder, movedFolder), () => Directory.Move(movedFolder, _folder));
     }
 
     [SkippableTheory]
@@ -89,30 +89,31 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
             {
                 proxy.Gate = failure == "is silent" ? gate.Task : proxy.Gate;
                 proxy.Fault = (_, path) =>
-                    failure == "is silent"
-                        || (failure == "lists alone" && path.Contains("list-type", StringComparison.Ordinal))
-                        ? null
-                        : (503, "SlowDown");
+                {
+                    var isAllowedListing =
+                        failure == "lists alone" && path.Contains("list-type", StringComparison.Ordinal);
+                    return failure == "is silent" || isAllowedListing ? null : (503, "SlowDown");
+                };
             },
             () =>
             {
                 proxy.Fault = (_, _) => null;
                 gate.SetResult();
             },
-            isAway: failure != "lists alone");
+            isUnreachable: failure != "lists alone");
     }
 
     /// <summary>
-    /// Many partitions ask at once for what they have in the store, while it is away and when it is back.
+    /// Breaks the store, reads from it concurrently as many partitions would, then repairs it and waits for recovery.
     /// </summary>
-    private static async Task CheckAsync(ITierStore store, Action breakIt, Action repair, bool isAway = true)
+    private static async Task CheckAsync(ITierStore store, Action breakStore, Action repair, bool isUnreachable = true)
     {
         var log = new Lines();
-        // A store that must not count as away gets all the time that a busy machine needs.
+        // If the store must not count as unreachable, use a timeout that even a busy machine does not hit.
         using var watched = new WatchedTierStore(
-            store, () => { }, isAway ? TimeSpan.FromSeconds(1) : Wait.Timeout, TimeProvider.System, log);
+            store, () => { }, isUnreachable ? TimeSpan.FromSeconds(1) : Wait.Timeout, TimeProvider.System, log);
         await PutAsync(store, "a/0", [1]);
-        breakIt();
+        breakStore();
         await Task.WhenAll(
             Enumerable.Range(0, 20)
                 .Select(
@@ -120,7 +121,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
                         () => watched.ReadAsync("a/0", 0, new byte[1], default))));
         await Record.ExceptionAsync(() => watched.CheckAsync(default));
         Assert.NotNull(watched.Failure);
-        Assert.Equal(isAway, watched.IsUnreachable);
+        Assert.Equal(isUnreachable, watched.IsUnreachable);
         Assert.Contains("cannot be used", Assert.Single(log.All), StringComparison.Ordinal);
         repair();
         await Wait.UntilAsync(async () =>
@@ -132,7 +133,7 @@ public sealed class TierStoreTests(ObjectServer server) : IClassFixture<ObjectSe
             }
             catch (TierStoreException)
             {
-                // A busy machine can take longer than the second that the store has here.
+                // A busy machine can exceed the one-second timeout. Try again.
             }
 
             return watched.Failure is null;

@@ -7,7 +7,7 @@ using Milena.Tier;
 namespace Milena.Broker.Tests.Storage.Tiering;
 
 /// <summary>
-/// A log of which only the newest segments are on the disk holds the same records as one that keeps them all.
+/// A tiered log, which keeps only its newest segments on disk, must return the same records as a fully local log.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class TieredPartitionTests
@@ -33,13 +33,14 @@ public sealed class TieredPartitionTests
         var random = new Random(seed);
         var fixture = new LogFixture(Settings, seed);
         var store = new FaultyStore(random);
-        // The records by their base offsets: what a log without a store would hold.
-        var kept = new SortedDictionary<long, byte[]>();
+        // The batches that a log without tiered storage would hold, by base offset.
+        var expectedBatches = new SortedDictionary<long, byte[]>();
         var epoch = 0;
         fixture.Log.AssignLeaderEpoch(epoch);
         TieredPartition? tier = null;
         for (var step = 0; step < 150; step++)
         {
+            // Alternate between 30 steps with faults and 30 steps without.
             store.Faults = step / 30 % 2 == 0 ? 3 : 0;
             switch (random.Next(12))
             {
@@ -47,14 +48,14 @@ public sealed class TieredPartitionTests
                     var batch = Batches.Plain(random.Next(1, 5), random.Next(1, 100), fixture.Time.NowMs);
                     var appended = fixture.Append(batch, epoch);
                     Assert.Equal(ErrorCode.None, appended.Error);
-                    kept[appended.BaseOffset] = LogFixture.ReadAll(fixture.Log, appended.BaseOffset);
+                    expectedBatches[appended.BaseOffset] = LogFixture.ReadAll(fixture.Log, appended.BaseOffset);
                     fixture.Time.AdvanceMs(10);
                     break;
                 case < 9:
                     await CopyAsync();
                     break;
                 case 9:
-                    // Only a leader that knows the store deletes, and only what is there.
+                    // A leader deletes local segments only after opening the store, and only those already copied.
                     fixture.Log.DeleteExpiredSegments(Math.Min(fixture.Log.RecoveryPoint, tier?.CopiedTo ?? 0));
                     break;
                 case 10:
@@ -77,14 +78,14 @@ public sealed class TieredPartitionTests
 
         store.Faults = 0;
         Assert.Equal(
-            kept.Values.SelectMany(bytes => bytes),
+            expectedBatches.Values.SelectMany(bytes => bytes),
             await ReadAllAsync(fixture.Log, await OpenAsync(store, fixture, epoch)));
 
         void ChangeLeader()
         {
-            foreach (var lost in kept.Keys.Where(offset => offset >= fixture.Log.LogEndOffset).ToList())
+            foreach (var lost in expectedBatches.Keys.Where(offset => offset >= fixture.Log.LogEndOffset).ToList())
             {
-                kept.Remove(lost);
+                expectedBatches.Remove(lost);
             }
 
             tier = null;
@@ -106,7 +107,7 @@ public sealed class TieredPartitionTests
             }
             catch (Exception e) when (store.Faults > 0 && e is IOException or TimeoutException or InvalidDataException)
             {
-                // The next step goes on, with this leader or another one.
+                // An injected fault. A later step resumes copying, possibly under another leader.
             }
         }
     }
@@ -165,17 +166,18 @@ public sealed class TieredPartitionTests
             fixture.Append(Batches.Plain(5, 40, fixture.Time.NowMs));
         }
 
-        var before = await MoveAllAsync(fixture, store);
-        TierStart[] marks = [new(2, before.LeaderEpoch), new(offset, before.LeaderEpoch)];
+        var firstLeader = await MoveAllAsync(fixture, store);
+        TierStart[] marks = [new(2, firstLeader.LeaderEpoch), new(offset, firstLeader.LeaderEpoch)];
         foreach (var mark in marks)
         {
             store.Objects[mark.Name(TierObject.FolderOf(Topic, 0))] = [0];
         }
 
-        await (await OpenAsync(store, fixture, before.LeaderEpoch + 1))
+        await (await OpenAsync(store, fixture, firstLeader.LeaderEpoch + 1))
             .ExpireAsync(fixture.Log, CancellationToken.None);
-        Assert.Equal(1 + (2 * before.Map.Parts.Count(part => part.To > offset)), store.Objects.Count);
-        var tier = await OpenAsync(store, fixture, before.LeaderEpoch + 2);
+        // One marker remains, plus a records object and an index object for each remaining part.
+        Assert.Equal(1 + (2 * firstLeader.Map.Parts.Count(part => part.To > offset)), store.Objects.Count);
+        var tier = await OpenAsync(store, fixture, firstLeader.LeaderEpoch + 2);
         Assert.Equal(offset, tier.StartOffset(50));
         Assert.Null(tier.Read(offset - 1, 50, 1000, atLeastOneBatch: true));
         for (var at = offset; at < 50; at++)
@@ -255,7 +257,7 @@ public sealed class TieredPartitionTests
             3600);
     }
 
-    /// <summary>Without a time after which records are deleted, nothing else would ever delete it.</summary>
+    /// <summary>Without time-based retention, nothing else would ever delete the orphaned objects.</summary>
     [Fact]
     public async Task What_an_interrupted_leader_left_goes_with_the_records_around_it()
     {
@@ -266,13 +268,13 @@ public sealed class TieredPartitionTests
             fixture.Append(Batches.Plain(1, 400, fixture.Time.NowMs));
         }
 
-        var left = new TierObject(0, 1, 0, 0, fixture.Time.NowMs, 100).RecordsName(TierObject.FolderOf(Topic, 0));
+        var orphan = new TierObject(0, 1, 0, 0, fixture.Time.NowMs, 100).RecordsName(TierObject.FolderOf(Topic, 0));
         var newer = new TierObject(18, 19, 0, 0, fixture.Time.NowMs, 100).RecordsName(TierObject.FolderOf(Topic, 0));
-        store.Objects[left] = store.Objects[$"{left}.{Guid.NewGuid():N}.part"] = store.Objects[newer] = new byte[100];
+        store.Objects[orphan] = store.Objects[$"{orphan}.{Guid.NewGuid():N}.part"] = store.Objects[newer] = new byte[100];
         var tier = await MoveAllAsync(fixture, store);
-        Assert.True(store.Objects.ContainsKey(left));
+        Assert.True(store.Objects.ContainsKey(orphan));
         await tier.ExpireAsync(fixture.Log, CancellationToken.None);
-        Assert.DoesNotContain(store.Objects.Keys, name => name.StartsWith(left, StringComparison.Ordinal));
+        Assert.DoesNotContain(store.Objects.Keys, name => name.StartsWith(orphan, StringComparison.Ordinal));
         Assert.True(store.Objects.ContainsKey(newer));
     }
 
@@ -293,12 +295,12 @@ public sealed class TieredPartitionTests
         var tier = await OpenAsync(store, fixture, 0, 64 << 20);
         var before = store.Reads;
         Assert.Equal(all, await ReadAllAsync(fixture.Log, tier));
-        // The index, two single pieces, and three runs.
+        // One request for the index, two for single pieces, and three for runs of several pieces.
         Assert.Equal(6, store.Reads - before);
 
-        store.Objects.Single(pair => pair.Key.EndsWith(".log", StringComparison.Ordinal)).Value[(all.Length / pieces
-            * 5)
-            + 1000] ^= 1;
+        // Flip a bit in piece 5. All other pieces must stay readable.
+        var storedBytes = store.Objects.Single(pair => pair.Key.EndsWith(".log", StringComparison.Ordinal)).Value;
+        storedBytes[(all.Length / pieces * 5) + 1000] ^= 1;
         tier = await OpenAsync(store, fixture, 0, 64 << 20);
         foreach (var offset in Enumerable.Range(0, pieces).Where(offset => offset != 5))
         {
@@ -312,7 +314,7 @@ public sealed class TieredPartitionTests
 
     private const long Day = 86_400_000;
 
-    /// <summary>Lets a day pass, after which nothing is left on the disk.</summary>
+    /// <summary>Advances the clock by a day, copies all segments to the store and deletes them locally.</summary>
     private static async Task<TieredPartition> MoveAllAsync(LogFixture fixture, FaultyStore store)
     {
         var tier = await OpenAsync(store, fixture, 0);
@@ -337,7 +339,7 @@ public sealed class TieredPartitionTests
         return TieredPartition.OpenAsync(context, Topic, 0, epoch, fixture.Log, () => { }, CancellationToken.None);
     }
 
-    /// <summary>As a consumer does: from the first offset, through the store, and on in the log.</summary>
+    /// <summary>Reads from the first offset as a consumer does: first from the store, then from the local log.</summary>
     private static async Task<byte[]> ReadAllAsync(Log log, TieredPartition tier)
     {
         var bytes = new List<byte>();

@@ -28,7 +28,7 @@ public sealed class UploadRetryTests
 
         var store = new InterruptedStore(new FaultyStore(fixture.Random));
 
-        // All is in the store, and the first leader does not know it.
+        // The upload completes, but the response is lost, so the first leader treats the upload as failed.
         var first = await OpenAsync(store, fixture, 0);
         store.AfterPut = name =>
             name.EndsWith(".index", StringComparison.Ordinal) ? new TimeoutException("the response is lost") : null;
@@ -36,7 +36,7 @@ public sealed class UploadRetryTests
             () => first.CopyNextAsync(fixture.Log, fixture.Log.LogEndOffset, CancellationToken.None));
         store.AfterPut = _ => null;
 
-        // The next one is elected while the first begins again, which ends with its node.
+        // A second leader is elected. The first leader retries the upload, and its node stops during the retry.
         fixture.Log.AssignLeaderEpoch(1);
         var second = await OpenAsync(store, fixture, 1);
         Assert.True(second.CopiedTo > 0);
@@ -45,6 +45,7 @@ public sealed class UploadRetryTests
             () => first.CopyNextAsync(fixture.Log, fixture.Log.LogEndOffset, CancellationToken.None));
         store.BeforePut = _ => null;
 
+        // The second leader deletes its local segment. A third leader must still find the records in the store.
         fixture.Time.AdvanceMs(1000);
         fixture.Log.DeleteExpiredSegments(second.CopiedTo);
         Assert.Equal(second.CopiedTo, fixture.Log.LogStartOffset);
