@@ -8,7 +8,7 @@ namespace Milena.Client.Tests;
 /// <summary>A broker of Milena or of Apache Kafka, for tests that both must pass.</summary>
 public interface IServer
 {
-    /// <summary>0 where there is none.</summary>
+    /// <summary>The client port, or 0 if this broker is not available.</summary>
     int Port { get; }
 
     /// <summary>
@@ -18,13 +18,13 @@ public interface IServer
     Task WhenAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string? expected = null);
 }
 
-/// <summary>A node in this process: for one class, or for all classes of <see cref="Collection"/>.</summary>
+/// <summary>An in-process node, used as a class fixture or shared through <see cref="Collection"/>.</summary>
 public sealed class NodeFixture() : MilenaFixture(new TestBrokerOptions { Settings = Settings }), IServer
 {
     public const string Collection = "Clients of Milena";
 
     /// <summary>
-    /// Groups form and rebalance without pauses. Sessions keep their length, unless a member asks for a shorter one.
+    /// Makes groups form and rebalance quickly. Session timeouts keep their defaults, but members may ask for short ones.
     /// </summary>
     internal static readonly Dictionary<string, string> Settings = new()
     {
@@ -49,7 +49,7 @@ public sealed class NodeFixture() : MilenaFixture(new TestBrokerOptions { Settin
 }
 
 /// <summary>
-/// For clusters in which no node is to fail. With the default timeouts, a short stall moves leaders and shrinks ISRs.
+/// Long timeouts for tests that expect no node failure. With the defaults, a short stall moves leaders and shrinks ISRs.
 /// </summary>
 internal static class StableCluster
 {
@@ -66,9 +66,9 @@ internal static class StableCluster
     ];
 }
 
-/// <summary>Apache Kafka for the tests that a node passes too; none without the jars.</summary>
+/// <summary>An Apache Kafka broker for tests that also run on Milena. Not started if the jars are missing.</summary>
 /// <remarks>
-/// The classes of <see cref="Collection"/> share it, so the names of their topics and groups must differ.
+/// All classes in <see cref="Collection"/> share the broker, so they must use distinct topic and group names.
 /// </remarks>
 public sealed class KafkaFixture : IServer, IDisposable
 {

@@ -68,9 +68,9 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         var tooLarge = await Assert.ThrowsAsync<ClientException>(
             async () => await _client.SendAsync("orders-2", "key", new byte[2_000_000]));
         Assert.Equal((ErrorCode.MessageTooLarge, false), (tooLarge.Code, tooLarge.IsRetriable));
-        var named = await Assert.ThrowsAsync<ClientException>(
+        var invalidTopic = await Assert.ThrowsAsync<ClientException>(
             async () => await _client.SendAsync("no such topic!", "key", "value"));
-        Assert.Equal(ErrorCode.InvalidTopicException, named.Code);
+        Assert.Equal(ErrorCode.InvalidTopicException, invalidTopic.Code);
         Assert.Equal(0, (await _client.SendAsync("orders-2", "key", "value")).Offset);
     }
 
@@ -82,8 +82,8 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         Assert.Equal(1, (await consumer.NextAsync(_deadline)).Value);
         await _client.Admin.DeleteTopicAsync("gone", _deadline);
 
-        // The consumer asks for its topic again and again, and a topic that is new to the client makes it ask for all
-        // that it does not find.
+        // The consumer keeps requesting metadata for the deleted topic. A send to a new topic also makes the client
+        // request all topics that it cannot find. Neither request may auto-create the deleted topic.
         for (var number = 0; number < 10; number++)
         {
             await _client.SendAsync($"other-{number}", "key", number);
@@ -104,7 +104,7 @@ public sealed class MilenaClientTests(NodeFixture node) : IClassFixture<NodeFixt
         await consumer.NextAsync(_deadline);
         await consumer.NextAsync(_deadline);
         await _client.Admin.DeleteTopicAsync("read-and-gone", _deadline);
-        // A topic that is new to the client makes it ask for all that it uses, and so it learns that one is gone.
+        // A send to a new topic triggers a metadata refresh, from which the client learns about the deletion.
         await _client.SendAsync("read-another", "key", 1);
         await consumer.CommitAsync(
             new Dictionary<TopicPartition, CommittedOffset>

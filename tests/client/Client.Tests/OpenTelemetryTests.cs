@@ -6,7 +6,7 @@ using System.Text;
 namespace Milena.Client.Tests;
 
 /// <summary>
-/// It runs alone, because its listener adds a trace header to the records of all clients in the process.
+/// Runs alone, because an active listener makes all clients in the process add trace headers to their records.
 /// </summary>
 [Collection(Alone.Collection)]
 public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFixture>
@@ -109,8 +109,8 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
                 }
             },
         };
-        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Keep(instrument, value, tags));
-        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Keep(instrument, value, tags));
+        listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
         listener.Start();
         await using var client = MilenaClient.Connect(node.Address);
         await client.Admin.CreateTopicAsync("lagging", partitions: 1);
@@ -129,12 +129,13 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
             Assert.Equal(
                 [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
                 Assert.IsType<Histogram<double>>(commit.Instrument).Advice?.HistogramBucketBoundaries ?? []);
-            Assert.Equal(["lagging 0 7"], Lags());
+            // Topic, partition and lag: 3 of the 10 records have been read.
+            Assert.Equal(["lagging 0 7"], ObserveLags());
         }
 
-        Assert.Empty(Lags());
+        Assert.Empty(ObserveLags());
 
-        void Keep(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+        void RecordMeasurement(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
         {
             if (tags.ToArray().Contains(new("messaging.consumer.group.name", "laggards")))
             {
@@ -142,7 +143,7 @@ public sealed class OpenTelemetryTests(NodeFixture node) : IClassFixture<NodeFix
             }
         }
 
-        List<string> Lags()
+        List<string> ObserveLags()
         {
             measured.Clear();
             listener.RecordObservableInstruments();

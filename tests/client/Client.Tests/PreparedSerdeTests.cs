@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Client.Tests;
 
-/// <summary>Serdes that fetch something before they write or read, as those for schemas do.</summary>
+/// <summary>Serdes with an asynchronous preparation step, such as fetching a schema from a registry.</summary>
 public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private readonly CancellationToken _deadline = Wait.Token();
@@ -17,7 +17,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
     {
         var serde = new Labels();
         var first = Client.SendAsync("labels", "key", "first", serde).AsTask();
-        // Of other types, and ready at once: they stand behind it all the same.
+        // The second record uses a serde that needs no preparation, but it must still wait for the first record.
         var second = Client.SendAsync("labels", "key", "second").AsTask();
         var third = Client.PostAsync("labels", "key", "third", serde).AsTask();
         Assert.False(first.IsCompleted || second.IsCompleted || third.IsCompleted);
@@ -120,7 +120,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         return values;
     }
 
-    /// <summary>Puts a label before each text, which it receives once.</summary>
+    /// <summary>Prefixes each value with a label. Preparation is pending until the test supplies that label.</summary>
     private sealed class Labels : IRecordSerde<string>
     {
         private TaskCompletionSource<string> _label = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -132,7 +132,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
 
         public List<string> Read { get; } = [];
 
-        /// <summary>Null for all texts.</summary>
+        /// <summary>The only value that needs preparation to be read, or null if all values need it.</summary>
         public string? WaitsFor { get; init; }
 
         public void Respond(string label) => _label.SetResult(label);
@@ -171,7 +171,7 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
 
         private ValueTask PrepareAsync(CancellationToken cancellation)
         {
-            // Taken before the test is notified, which may replace it at once.
+            // Read the field before signalling the test, which may then call Fail and replace it.
             var label = _label.Task;
             if (label.IsCompletedSuccessfully)
             {

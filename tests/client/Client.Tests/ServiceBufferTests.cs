@@ -14,14 +14,14 @@ public sealed class ServiceBufferTests(MilenaFixture milena) : IClassFixture<Mil
     {
         const int Records = 800;
         const long MaxOverdraft = 2 << 20;
-        using var others = _memory.Open("Other work");
-        others.Grow(_memory.MaxBytes);
+        using var otherReservation = _memory.Open("Other work");
+        otherReservation.Grow(_memory.MaxBytes);
         await milena.Broker.Client.Admin.CreateTopicAsync("exhausted", 4);
         await using var client = Connect();
         for (var key = 0; key < Records; key++)
         {
             await client.Producer.PostAsync("exhausted", BitConverter.GetBytes(key), new byte[10_000]);
-            Assert.InRange(_memory.ReservedBytes - others.Bytes, 0, MaxOverdraft);
+            Assert.InRange(_memory.ReservedBytes - otherReservation.Bytes, 0, MaxOverdraft);
         }
 
         await client.Producer.FlushAsync();
@@ -32,20 +32,20 @@ public sealed class ServiceBufferTests(MilenaFixture milena) : IClassFixture<Mil
             {
                 keys.AddRange(
                     (await consumer.NextBatchAsync(Wait.Token())).Select(record => BitConverter.ToInt32(record.Key)));
-                Assert.InRange(_memory.ReservedBytes - others.Bytes, 0, MaxOverdraft);
+                Assert.InRange(_memory.ReservedBytes - otherReservation.Bytes, 0, MaxOverdraft);
             }
         }
 
         Assert.Equal(Enumerable.Range(0, Records), keys.Order());
-        await Wait.UntilAsync(() => _memory.ReservedBytes == others.Bytes);
+        await Wait.UntilAsync(() => _memory.ReservedBytes == otherReservation.Bytes);
     }
 
     [Fact]
     public async Task A_producer_does_not_linger_while_its_shrunken_buffer_is_full()
     {
         const int Records = 200;
-        using var others = _memory.Open("Other work");
-        others.Grow(_memory.MaxBytes);
+        using var otherReservation = _memory.Open("Other work");
+        otherReservation.Grow(_memory.MaxBytes);
         await milena.Broker.Client.Admin.CreateTopicAsync("lingering", 1);
         await using var client = Connect();
         await using var producer = client.CreateProducer(
@@ -80,8 +80,8 @@ public sealed class ServiceBufferTests(MilenaFixture milena) : IClassFixture<Mil
             new ProducerOptions { Compression = codec, MaxRequestBytes = 2 * LargeBytes });
         await producer.SendAsync(topic, null, new byte[1], partition: 0);
         await producer.SendAsync(topic, null, new byte[LargeBytes], partition: 0);
-        using var others = _memory.Open("Other work");
-        others.Grow(_memory.MaxBytes);
+        using var otherReservation = _memory.Open("Other work");
+        otherReservation.Grow(_memory.MaxBytes);
         await using var client = Connect();
         await using var consumer = client.CreateConsumer<byte[], byte[]>([topic], group: null);
 
@@ -90,7 +90,7 @@ public sealed class ServiceBufferTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.True(error.IsRetriable);
         Assert.Contains(ServiceMemory.Setting, error.Message, StringComparison.Ordinal);
 
-        others.Shrink(others.Bytes);
+        otherReservation.Shrink(otherReservation.Bytes);
         Assert.Equal(LargeBytes, (await consumer.NextAsync(Wait.Token())).Value!.Length);
         Assert.InRange(_memory.ReservedBytes, LargeBytes, _memory.MaxBytes);
     }

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Time.Testing;
 namespace Milena.Client.Tests;
 
 /// <summary>
-/// A clock on which time passes only when the test advances it, so no stall ends a timeout. Its timers are the
-/// machine's.
+/// A clock that moves only when the test advances it, so a stalled machine cannot trigger a timeout. Timers still run
+/// in real time.
 /// </summary>
-/// <remarks>Pauses between retries thus end by themselves, and the test need not know when one has begun.</remarks>
+/// <remarks>With real timers, retry backoffs elapse without the test having to know when they start.</remarks>
 internal sealed class SteppedClock(DateTimeOffset? start = null) : FakeTimeProvider(start ?? DateTimeOffset.UtcNow)
 {
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

@@ -24,7 +24,7 @@ public sealed class UnreachableClusterTests
         var start = options.Time.GetTimestamp();
         _ = client.Producer.CountPartitionsAsync("orders");
         await logs.Messages.WhenCountAsync(1);
-        // A second, less what a timer may be early by.
+        // The message is due after one second. Allow for a timer that fires slightly early.
         Assert.InRange(options.Time.GetElapsedTime(start), TimeSpan.FromMilliseconds(900), TimeSpan.MaxValue);
 
         _ = client.Producer.CountPartitionsAsync("bills");
@@ -75,6 +75,7 @@ public sealed class UnreachableClusterTests
                 CancellationToken.None));
     }
 
+    /// <summary>A transport whose connection attempts hang.</summary>
     private sealed class Silence : ITransport
     {
         public bool RespondsInOrder => true;
@@ -89,6 +90,7 @@ public sealed class UnreachableClusterTests
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 
+    /// <summary>A transport whose connection attempts fail immediately.</summary>
     private sealed class NoWay : ITransport
     {
         public Recorded<string> Attempts { get; } = [];

@@ -49,29 +49,29 @@ public sealed class ActorSystemClientTests(NodeFixture node) : StreamTest(node)
     public async Task The_configuration_on_the_page_gives_a_client_and_settings()
     {
         var page = await File.ReadAllTextAsync(Checkout.PathOf("docs/develop/akka.md"), Deadline);
-        // The address lies over the page's, as in a configuration that is merged from several files.
+        // The test's address overrides the documented one, as when a configuration is merged from several files.
         using var system = ActorSystem.Create("configured", ConfigurationFactory
             .ParseString(
                 $"milena.client.kafka-clients {{ \"bootstrap.servers\" = \"{Address}\", max.request.size = 1000 }}")
             .WithFallback(page.Split("```hocon")[1].Split("```")[0])
             .WithFallback("milena.committer.max-interval = 1s"));
-        var usual = ConsumerSettings<string, string>.Create(system);
+        var defaultSettings = ConsumerSettings<string, string>.Create(system);
         var audit = ConsumerSettings<string, string>.Create(system, "audit-consumer");
         Assert.Equal(
             ("billing", false, TimeSpan.FromSeconds(2)),
-            (usual.Group, usual.Options.ReadCommitted, usual.RevokeTimeout));
+            (defaultSettings.Group, defaultSettings.Options.ReadCommitted, defaultSettings.RevokeTimeout));
         Assert.Equal(("audit", true, 100), (audit.Group, audit.Options.ReadCommitted, audit.Options.MaxBatchRecords));
         Assert.Equal(
             TimeSpan.FromMilliseconds(50), ProducerSettings<string, string>.Create(system).TransactionInterval);
         Assert.Equal(
             new CommitterSettings { MaxBatch = 200, MaxInterval = TimeSpan.FromSeconds(1) },
             CommitterSettings.Create(system));
-        await usual.Client.SendAsync("configured", "key", "value", Deadline);
+        await defaultSettings.Client.SendAsync("configured", "key", "value", Deadline);
         await Assert.ThrowsAsync<ClientException>(
-            async () => await usual.Client.SendAsync("configured", "key", new string('x', 2000), Deadline));
+            async () => await defaultSettings.Client.SendAsync("configured", "key", new string('x', 2000), Deadline));
         await system.Terminate();
         await Assert.ThrowsAsync<ObjectDisposedException>(
-            async () => await usual.Client.SendAsync("configured", "key", "value", Deadline));
+            async () => await defaultSettings.Client.SendAsync("configured", "key", "value", Deadline));
     }
 
     [Theory]

@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.ActorSystems;
 
-/// <summary>Typical streams, among them the guide's, each with what it must do.</summary>
+/// <summary>Runs typical streams, including the examples from the Akka guide, and checks their results.</summary>
 [Trait("Set", "Full")]
 public sealed class AkkaExampleTests(NodeFixture node) : StreamTest(node)
 {

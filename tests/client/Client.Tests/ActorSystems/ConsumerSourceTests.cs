@@ -18,7 +18,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     {
         await FillAsync("drain", 2, 1000);
         var processed = new ConcurrentQueue<int>();
-        var some = new TaskCompletionSource();
+        var partlyProcessed = new TaskCompletionSource();
         var control = MilenaConsumer.CommittableSource(Reading("drainers"), Subscriptions.Topics("drain"))
             .SelectAsync(4, async message =>
             {
@@ -30,13 +30,13 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
                 processed.Enqueue(message.Record.Value);
                 if (processed.Count == 700)
                 {
-                    some.SetResult();
+                    partlyProcessed.SetResult();
                 }
 
                 return message.CommittableOffset;
             })
             .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
-        await some.Task.WaitAsync(Deadline);
+        await partlyProcessed.Task.WaitAsync(Deadline);
         await control.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(processed.Count, (await CommittedAsync("drainers")).Sum());
         Assert.Equal(0, await MembersAsync("drainers"));
@@ -126,22 +126,22 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
         var slow = MilenaConsumer.CommittableSource(Reading("standers"), Subscriptions.Topics("still"))
             .ToMaterialized(Sink.Queue<CommittableMessage<string, int>>(), Keep.Both).Run(Materializer);
         var first = (await slow.Item2.PullAsync().WaitAsync(Deadline)).Value;
-        // It asks for nothing more, and another member gets its partition all the same.
+        // The slow stream signals no more demand, but must still give up one partition to a new member.
         await using var other = Client.CreateConsumer<string, int>(["still"], "standers", Reading("standers").Options);
         var record = await other.NextAsync(Deadline);
         Assert.Single(other.Assignment);
         Assert.Equal(0, record.Value);
-        var own = new List<int>();
-        while (own.Count < 2999 || own[^1] != 2999)
+        var retainedPartitionValues = new List<int>();
+        while (retainedPartitionValues.Count < 2999 || retainedPartitionValues[^1] != 2999)
         {
             var next = (await slow.Item2.PullAsync().WaitAsync(Deadline)).Value;
             if (next.Record.Partition != record.Partition)
             {
-                own.Add(next.Record.Value);
+                retainedPartitionValues.Add(next.Record.Value);
             }
         }
 
-        Assert.Equal(Enumerable.Range(0, 3000), own.Distinct().Order());
+        Assert.Equal(Enumerable.Range(0, 3000), retainedPartitionValues.Distinct().Order());
         await slow.Item1.ShutdownAsync().WaitAsync(Deadline);
         Assert.NotNull(first);
     }
@@ -179,7 +179,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             .ToMaterialized(Committer.Sink(), Keep.Both)
             .Run(Materializer);
         await done.WaitAsync(Deadline);
-        // Nothing is under way any more, and so it does not wait for its time-out.
+        // No record is in flight, so the source shuts down without waiting for its timeout.
         await control.IsShutdown.WaitAsync(Deadline);
         Assert.Equal([30L], await CommittedAsync("modest"));
     }
@@ -189,19 +189,19 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     {
         await FillAsync("end", 1, 5);
         var system = ActorSystem.Create("ending", SlowShutdown);
-        var all = new TaskCompletionSource();
+        var allProcessed = new TaskCompletionSource();
         _ = MilenaConsumer.CommittableSource(Reading("enders"), Subscriptions.Topics("end"))
             .Select(message =>
             {
                 if (message.Record.Value == 4)
                 {
-                    all.SetResult();
+                    allProcessed.SetResult();
                 }
 
                 return message.CommittableOffset;
             })
             .RunWith(Committer.Sink(), system.Materializer());
-        await all.Task.WaitAsync(Deadline);
+        await allProcessed.Task.WaitAsync(Deadline);
         await system.Terminate().WaitAsync(Deadline);
         Assert.Equal([5L], await CommittedAsync("enders"));
         Assert.Equal(0, await MembersAsync("enders"));
@@ -211,17 +211,19 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
     public async Task Each_record_is_processed_once_while_streams_come_and_go()
     {
         await Client.Admin.CreateTopicAsync("traffic", 5, cancellation: Deadline);
-        var isOver = false;
+        var stopProducing = false;
         var sending = Task.Run(async () =>
         {
             var count = 0;
-            for (; !Volatile.Read(ref isOver); count += 100)
+            for (; !Volatile.Read(ref stopProducing); count += 100)
             {
                 await SendAsync("traffic", count / 100 % 5, count, 100);
             }
 
             return count;
         });
+
+        // Start and drain streams of both kinds while records keep arriving.
         var shares = new List<Share>();
         var running = new Queue<DrainingControl<Done>>();
         for (var round = 0; round < 6; round++)
@@ -239,7 +241,8 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             }
         }
 
-        Volatile.Write(ref isOver, true);
+        // Stop producing, and let one final stream consume the remaining records.
+        Volatile.Write(ref stopProducing, true);
         var count = await sending.WaitAsync(Deadline);
         var last = new Share();
         running.Enqueue(RunAllPartitions("travellers", "traffic", last));
@@ -275,7 +278,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             })
             .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
 
-    /// <summary>Partitions go only when all that is under way is processed, however busy this machine is.</summary>
+    /// <summary>Lets a revocation wait for all in-flight records, even on a busy machine.</summary>
     private ConsumerSettings<string, int> WithLongRevoke(string group) =>
         Reading(group) with { RevokeTimeout = TimeSpan.FromMinutes(2) };
 
@@ -294,7 +297,7 @@ public sealed class ConsumerSourceTests(NodeFixture node) : StreamTest(node)
             })
             .ToMaterialized(Committer.Sink(), DrainingControl.Create).Run(Materializer);
 
-    /// <summary>What one of several streams has of a topic.</summary>
+    /// <summary>Tracks one stream: its number of running partition sources and the values it has received.</summary>
     private sealed class Share
     {
         private readonly Lock _lock = new();

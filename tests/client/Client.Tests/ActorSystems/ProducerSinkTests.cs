@@ -29,10 +29,10 @@ public sealed class ProducerSinkTests(NodeFixture node) : StreamTest(node)
     public async Task What_came_with_records_goes_on_behind_them()
     {
         await Client.Admin.CreateTopicAsync("pass", 2, cancellation: Deadline);
-        ProducerRecord<string, int> To(int partition, int value) => new("pass", "key", value) { Partition = partition };
+        ProducerRecord<string, int> CreateRecord(int partition, int value) => new("pass", "key", value) { Partition = partition };
         var results = await Source.From([
-                ProducerMessage.Single(To(0, 1), "one"),
-                ProducerMessage.Multi([To(0, 2), To(1, 3)], "two"),
+                ProducerMessage.Single(CreateRecord(0, 1), "one"),
+                ProducerMessage.Multi([CreateRecord(0, 2), CreateRecord(1, 3)], "two"),
                 ProducerMessage.PassThrough<string, int, string>("none"),
             ])
             .Via(MilenaProducer.FlexiFlow<string, int, string>(Writing))

@@ -10,7 +10,7 @@ namespace Milena.Client.Tests.ActorSystems;
 /// <summary>An actor system and a client for one test.</summary>
 public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
-    /// <summary>The phases of a termination may take as long as any wait of a test.</summary>
+    /// <summary>HOCON that gives each coordinated shutdown phase the full test timeout.</summary>
     protected static string SlowShutdown { get; } =
         $"akka.coordinated-shutdown.default-phase-timeout = {Wait.Timeout.TotalSeconds}s";
 
@@ -24,7 +24,7 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
 
     protected IMaterializer Materializer => System.Materializer();
 
-    /// <summary>Ends what would wait for ever.</summary>
+    /// <summary>Cancelled at the test timeout, so that no wait hangs forever.</summary>
     protected CancellationToken Deadline { get; } = Wait.Token();
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -38,7 +38,7 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
     protected ConsumerSettings<string, int> Reading(string group) =>
         new(Client, group) { Options = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } };
 
-    /// <summary>Creates a topic with these numbers in each partition.</summary>
+    /// <summary>Creates a topic and writes the numbers 0 to <paramref name="count"/> - 1 to each partition.</summary>
     protected async Task FillAsync(string topic, int partitions, int count)
     {
         await Client.Admin.CreateTopicAsync(topic, partitions, cancellation: Deadline);
@@ -61,8 +61,8 @@ public abstract class StreamTest(NodeFixture node) : IClassFixture<NodeFixture>,
             .Select(pair => pair.Value.Offset);
 
     /// <summary>
-    /// Offsets of a transaction count when its marker has reached the group, which may be after the commit has
-    /// returned.
+    /// Waits until the sum of the committed offsets reaches <paramref name="atLeast"/>. Transactional offsets become
+    /// visible when the commit marker reaches the group coordinator, which may be after the commit call returns.
     /// </summary>
     protected Task<long> WhenCommittedAsync(string group, long atLeast) =>
         Wait.WhenAsync(

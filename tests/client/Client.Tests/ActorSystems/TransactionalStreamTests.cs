@@ -34,11 +34,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var moved = CreateSignal();
         var taken = 0;
         var passed = 0;
+
+        // The first stream buffers all records, then stalls until the second stream has received a partition.
         var first = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
             .Select(message =>
             {
                 taken++;
-                return Note(message, taken == 4 * Count ? allRead : null);
+                return SignalAndForward(message, taken == 4 * Count ? allRead : null);
             })
             .Buffer(4 * Count, OverflowStrategy.Backpressure)
             .SelectAsync(1, async message =>
@@ -54,7 +56,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await allRead.Task.WaitAsync(Deadline);
         var second = Run(
             MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
-                .Select(message => Note(message, moved)));
+                .Select(message => SignalAndForward(message, moved)));
 
         await WhenCopiedAsync(4 * Count, first, second);
         await Task.WhenAll(first.DrainAndShutdownAsync(), second.DrainAndShutdownAsync()).WaitAsync(Deadline);
@@ -62,7 +64,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         Assert.Equal(4, written.Count);
         Assert.All(written, ofPartition => Assert.Equal(Enumerable.Range(0, Count), ofPartition));
 
-        static TransactionalMessage<string, int> Note(
+        static TransactionalMessage<string, int> SignalAndForward(
             TransactionalMessage<string, int> message, TaskCompletionSource? signal)
         {
             signal?.TrySetResult();
@@ -77,17 +79,18 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     {
         await FillAsync(_name, partitions: 1, Count);
         var flow = MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client) { Parallelism = 10 });
-        var soon = TimeSpan.FromMilliseconds(10);
+        var backoff = TimeSpan.FromMilliseconds(10);
         var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
         var messages = source.Select(message =>
         {
+            // Record 25 gets a 2 MiB key, which is too large to send.
             var key = message.Record.Value == 25 ? new string('x', 2 << 20) : "0";
             var record = new ProducerRecord<string, int>(Output, key, message.Record.Value);
             return ProducerMessage.Single(record, message.PartitionOffset);
         });
         var failing = messages
             .Via(restartsFlow
-                ? RestartFlow.OnFailuresWithBackoff(() => flow, RestartSettings.Create(soon, soon, 0))
+                ? RestartFlow.OnFailuresWithBackoff(() => flow, RestartSettings.Create(backoff, backoff, 0))
                 : flow)
             .ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create)
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(Deciders.ResumingDecider)).Run(Materializer);
@@ -95,9 +98,9 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await failing.Control.IsShutdown.WaitAsync(Deadline);
         Assert.InRange(await WhenCommittedAsync(_name, atLeast: 16), 16, 25);
 
-        var again = Run(source);
-        await WhenCopiedAsync(Count, again);
-        await again.DrainAndShutdownAsync().WaitAsync(Deadline);
+        var restarted = Run(source);
+        await WhenCopiedAsync(Count, restarted);
+        await restarted.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
     }
 
@@ -111,7 +114,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var flow = MilenaProducer.TransactionalFlow(
             new ProducerSettings<string, int>(Client) { Parallelism = fault == "reorders" ? 1 : 10 });
         var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
-        var soon = TimeSpan.FromMilliseconds(10);
+        var backoff = TimeSpan.FromMilliseconds(10);
         var copying = Flow.Create<TransactionalMessage<string, int>>()
             .Select(message =>
             {
@@ -126,16 +129,16 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         {
             "reorders" => source.Grouped(2).SelectMany(pair => pair.Reverse()).Select(Copy).Via(flow),
             "restarts" => source.Via(
-                RestartFlow.OnFailuresWithBackoff(() => copying.Via(flow), RestartSettings.Create(soon, soon, 0))),
+                RestartFlow.OnFailuresWithBackoff(() => copying.Via(flow), RestartSettings.Create(backoff, backoff, 0))),
             _ => source.Where(message => message.Record.Value != 25).Select(Copy).Via(flow),
         }).ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create).Run(
             Materializer);
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => WhenCopiedAsync(Count, failing));
         await failing.Control.IsShutdown.WaitAsync(Deadline);
 
-        var again = Run(source);
-        await WhenCopiedAsync(Count, again);
-        await again.DrainAndShutdownAsync().WaitAsync(Deadline);
+        var restarted = Run(source);
+        await WhenCopiedAsync(Count, restarted);
+        await restarted.DrainAndShutdownAsync().WaitAsync(Deadline);
         Assert.Equal(Enumerable.Range(0, Count), Assert.Single(await ReadCommittedOutputAsync()));
         Assert.Contains("ProducerMessage.PassThrough", error.Message, StringComparison.Ordinal);
     }
@@ -147,26 +150,27 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
     {
         await FillAsync(_name, partitions: 1, Count);
         var options = Reading(_name).Options with { InstanceId = "first" };
+        // With rare heartbeats, the member does not notice its removal before it tries to commit.
         options = notices
             ? options
             : options with { HeartbeatInterval = TimeSpan.FromMinutes(4), SessionTimeout = TimeSpan.FromMinutes(20) };
         var read = CreateSignal();
         var lost = CreateSignal();
-        var goesOn = CreateSignal();
+        var resume = CreateSignal();
         var subscription = Subscriptions.Topics(_name) with { OnRevoke = _ => Task.FromResult(lost.TrySetResult()) };
         var first = Run(
             MilenaConsumer.TransactionalSource(Reading(_name) with { Options = options }, subscription).SelectAsync(
                 1, async message =>
                 {
                     read.TrySetResult();
-                    await goesOn.Task;
+                    await resume.Task;
                     return message;
                 }));
         await read.Task.WaitAsync(Deadline);
         Assert.Empty((await Client.Admin.RemoveMembersAsync(_name, ["first"], cancellation: Deadline)).Errors);
         var second = Run(MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name)));
         await (notices ? lost.Task.WaitAsync(Deadline) : WhenCopiedAsync(Count, second));
-        goesOn.SetResult();
+        resume.SetResult();
 
         if (notices)
         {
@@ -243,7 +247,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
             .Run(Materializer);
 
     /// <summary>
-    /// Waits until so many records are committed, and throws the error of a stream that fails before.
+    /// Waits until <paramref name="count"/> records are committed. If a stream fails first, rethrows its error.
     /// </summary>
     private async Task WhenCopiedAsync(long count, params DrainingControl<Done>[] streams)
     {
@@ -254,7 +258,7 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         await (ended.IsCompleted ? await ended : Task.CompletedTask);
     }
 
-    /// <summary>The committed values by the partition that they were read from. A last record marks the end.</summary>
+    /// <summary>Reads the committed output, grouped by source partition, up to a sentinel record.</summary>
     private async Task<ILookup<string?, int>> ReadCommittedOutputAsync()
     {
         await Client.SendAsync(Output, "end", 0, Deadline);

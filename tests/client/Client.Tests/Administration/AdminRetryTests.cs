@@ -129,7 +129,7 @@ public sealed class AdminRetryTests
                         new()
                         {
                             GroupId = "readers",
-                            ErrorCode = broker == 2 ? ErrorCode.None : Moved(ref coordinator),
+                            ErrorCode = broker == 2 ? ErrorCode.None : MoveCoordinator(ref coordinator),
                         },
                     ]
                 },
@@ -139,7 +139,7 @@ public sealed class AdminRetryTests
         Assert.Equal(
             [1, 2], cluster.Asked.Where(entry => entry.Request is DeleteGroupsRequest).Select(entry => entry.Broker));
 
-        static ErrorCode Moved(ref int coordinator)
+        static ErrorCode MoveCoordinator(ref int coordinator)
         {
             coordinator = 2;
             return ErrorCode.NotCoordinator;
@@ -193,6 +193,7 @@ public sealed class AdminRetryTests
     {
         var cluster = new ScriptedCluster
         {
+            // The second response exceeds the call timeout of 30 seconds.
             ResponseTime = TimeSpan.FromSeconds(20),
             Script = (_, _) => new FindCoordinatorResponse
             {
@@ -217,7 +218,7 @@ public sealed class AdminRetryTests
     [Fact]
     public async Task Unknown_is_not_yet_known_for_a_topic_that_this_client_has_just_created()
     {
-        var described = 0;
+        var describeCount = 0;
         var cluster = new ScriptedCluster
         {
             Script = (_, request) => request switch
@@ -230,8 +231,8 @@ public sealed class AdminRetryTests
 
         DescribeTopicPartitionsResponse DescribeTopic(string name)
         {
-            described++;
-            var error = described == 2 ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition;
+            describeCount++;
+            var error = describeCount == 2 ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition;
             return new() { Topics = [new() { Name = name, ErrorCode = error }] };
         }
 
@@ -241,7 +242,7 @@ public sealed class AdminRetryTests
         Assert.Equal(
             ErrorCode.UnknownTopicOrPartition,
             (await Assert.ThrowsAsync<ClientException>(() => admin.DescribeTopicAsync("older"))).Code);
-        Assert.Equal(3, described);
+        Assert.Equal(3, describeCount);
     }
 
     [Fact]

@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 namespace Milena.Client.Tests.Administration;
 
 /// <summary>
-/// What one broker alone cannot show: requests that only some of them serve, and what moves between them.
+/// Admin calls that need several brokers: routing to a specific broker, reassignments and membership changes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class AdminRoutingTests
@@ -22,7 +22,7 @@ public sealed class AdminRoutingTests
         await using var client = MilenaClient.Connect(cluster.BootstrapServers);
         var admin = client.Admin;
 
-        // A topic is described at once, whichever broker is asked.
+        // A new topic can be described immediately, whichever broker gets the request.
         var created = await admin.CreateTopicAsync("spread", partitions: 6, replicationFactor: 2);
         var described = await admin.DescribeTopicAsync("spread");
         await cluster.WhenMetadataIsAppliedAsync();
@@ -34,7 +34,7 @@ public sealed class AdminRoutingTests
             (await admin.DescribeLogDirectoriesAsync(
                 partitions: [new("spread", 0), new("spread", 1), new("spread", 2)])).Succeeded.Order());
 
-        // Their ids belong to partitions of different leaders.
+        // These group ids hash to offsets partitions with different leaders, so the groups have different coordinators.
         var groups = Enumerable.Range(0, 12).Select(number => $"group-{number}").ToList();
         await Task.WhenAll(
             groups.Select(
@@ -66,13 +66,13 @@ public sealed class AdminRoutingTests
 
         await Wait.WhenAsync(cluster.NextChange, HasMoved, expected: "its preferred leader leads");
 
-        // A voter leaves the quorum; the cluster itself sees to it that there are three again.
+        // Remove a voter from the quorum. The cluster restores three voters automatically.
         await Wait.UntilAsync(async () => (await admin.DescribeQuorumAsync()).Voters.Count == 3, expected: "all vote");
         var quorum = await admin.DescribeQuorumAsync();
         var voter = quorum.Voters.First(replica => replica.Id != quorum.Leader);
         await admin.RemoveVoterAsync(voter.Id, voter.DirectoryId);
 
-        // A broker that does not come back is forgotten.
+        // Stop that broker and unregister it.
         await cluster.StopAsync(voter.Id);
         await Wait.WhenAsync(
             cluster.NextChange,

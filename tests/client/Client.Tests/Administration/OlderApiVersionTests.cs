@@ -12,10 +12,10 @@ public sealed class OlderApiVersionOnMilenaTests(MilenaServer server) : OlderApi
 [Trait("Set", "Full")]
 public sealed class OlderApiVersionOnKafkaTests(KafkaServer server) : OlderApiVersionTests(server);
 
-/// <summary>Has a broker of today respond in the versions of older ones.</summary>
+/// <summary>Talks to a current broker in the API versions that older brokers support.</summary>
 public abstract class OlderApiVersionTests(IAdminServer server) : AdministrationTest(server)
 {
-    /// <summary>Kafka 2.4, the oldest that this client can greet.</summary>
+    /// <summary>The API versions of Kafka 2.4, the oldest release that this client can connect to.</summary>
     private static readonly Dictionary<ApiKey, short> Oldest = new()
     {
         [ApiKey.ListOffsets] = 5,
@@ -42,6 +42,7 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
         [ApiKey.OffsetDelete] = 0,
     };
 
+    /// <param name="age">How many versions below the newest to use. <c>int.MaxValue</c> imitates Kafka 2.4.</param>
     [SkippableTheory]
     [InlineData(1)]
     [InlineData(2)]
@@ -74,9 +75,9 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
         (await admin.ElectLeadersAsync([partition])).ThrowIfFailed();
         await admin.ReassignPartitionAsync(partition, [broker]);
         Assert.Empty(await admin.ListReassignmentsAsync([partition]));
-        var home = (await admin.DescribeLogDirectoriesAsync(partitions: [partition]))[broker].Single(
+        var logDirectory = (await admin.DescribeLogDirectoriesAsync(partitions: [partition]))[broker].Single(
             directory => directory.Replicas.Count > 0);
-        await admin.MoveReplicaAsync(new Replica(partition, broker), home.Path);
+        await admin.MoveReplicaAsync(new Replica(partition, broker), logDirectory.Path);
 
         (await admin.AlterGroupOffsetsAsync(group, new Dictionary<TopicPartition, long> { [partition] = 5 }))
             .ThrowIfFailed();
@@ -102,7 +103,7 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
         Assert.Contains("KIP-848", failure.Message, StringComparison.Ordinal);
     }
 
-    /// <param name="absent">A request that the broker does not know at all.</param>
+    /// <param name="absent">An API that the simulated broker does not support in any version.</param>
     private sealed class OlderTransport(int age, ApiKey? absent = null) : ITransport
     {
         public bool RespondsInOrder => true;

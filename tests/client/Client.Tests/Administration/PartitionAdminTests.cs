@@ -79,8 +79,8 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
     [SkippableFact]
     public async Task An_election_that_is_not_needed_is_a_success_and_one_of_nothing_is_not()
     {
-        // Another client creates it: the creator would take the unknown partition for one that is not known yet, and
-        // retry for seconds.
+        // Create the topic with another client. The creating client assumes that an unknown partition means stale
+        // metadata, and would retry for seconds.
         await using (var creator = MilenaClient.Connect(Address))
         {
             await creator.Admin.CreateTopicAsync("led", partitions: 2);
@@ -120,14 +120,14 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
         await Client.SendAsync("moving", "key", "value");
         var partition = new TopicPartition("moving", 0);
 
-        // Kafka may list a replica in both directories at the moment when it changes over.
-        async Task<List<LogDirectory>> Homes() =>
+        // Kafka may briefly list a replica in both directories while the move completes.
+        async Task<List<LogDirectory>> FindReplicaDirectoriesAsync() =>
             [
                 .. (await Admin.DescribeLogDirectoriesAsync(partitions: [partition]))[broker]
                     .Where(directory => directory.Replicas.Any(replica => !replica.IsFuture))
             ];
 
-        var before = Assert.Single(await Homes());
+        var before = Assert.Single(await FindReplicaDirectoriesAsync());
         Assert.Equal((null, partition), (before.Error, before.Replicas.Single().Partition));
         Assert.True(
             before.Replicas.Single().SizeBytes > 0
@@ -135,9 +135,9 @@ public abstract class PartitionAdminTests(IAdminServer server) : AdministrationT
                 && before.TotalBytes >= before.UsableBytes);
         var target = Server.Directories.Single(path => path != before.Path);
         await Admin.MoveReplicaAsync(new Replica(partition, broker), target);
-        // No broker signals that it has moved a log.
+        // Poll, because brokers send no notification when a log has moved.
         await Wait.UntilAsync(
-            async () => await Homes() is [var home] && home.Path == target, expected: "the replica has moved");
+            async () => await FindReplicaDirectoriesAsync() is [var home] && home.Path == target, expected: "the replica has moved");
 
         var nowhere = await Assert.ThrowsAsync<ClientException>(
             () => Admin.MoveReplicaAsync(new Replica(partition, broker), "/no/such/directory"));

@@ -4,21 +4,24 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests.Administration;
 
-/// <summary>Brokers 1 and 2, whose responses a test scripts. No network.</summary>
+/// <summary>A fake transport with brokers 1 and 2, whose responses come from a test's script.</summary>
 internal sealed class ScriptedCluster : ITransport
 {
-    /// <summary>Each request that the script got, with the broker that was asked.</summary>
+    /// <summary>Every request passed to the script, with the id of the target broker.</summary>
     public List<(int Broker, IRequestMessage Request)> Asked { get; } = [];
 
     public int Controller { get; set; } = 1;
 
-    /// <summary>What the client's clock moves by with each request that the script gets.</summary>
+    /// <summary>How far the client's clock advances for each scripted request.</summary>
     public TimeSpan ResponseTime { get; init; }
 
-    /// <summary>Serves all but metadata without topics. May throw, as a connection does.</summary>
+    /// <summary>
+    /// Maps a broker id and a request to the response, or throws to simulate a connection failure. Metadata requests
+    /// without topics bypass the script.
+    /// </summary>
     public required Func<int, IRequestMessage, IResponseMessage> Script { get; init; }
 
-    /// <summary>Requests that are never responded. As over TCP, they hold up those behind them.</summary>
+    /// <summary>Selects requests that never get a response. As on a TCP connection, they block later ones.</summary>
     public Func<IRequestMessage, bool> Waits { get; init; } = _ => false;
 
     public bool RespondsInOrder => true;

@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Administration;
 
-/// <summary>What Milena does not serve yet.</summary>
+/// <summary>Admin calls for security, quotas and transactions, run against Apache Kafka.</summary>
 [Collection(KafkaServer.Collection)]
 [Trait("Set", "Full")]
 public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : AdministrationTest(server)
@@ -47,10 +47,10 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
     public async Task Quotas_are_set_for_a_user_a_client_and_everybody_else()
     {
         var alice = new QuotaEntity(User: "alice", ClientId: "importer");
-        var others = new QuotaEntity(User: QuotaEntity.Default);
+        var defaultUser = new QuotaEntity(User: QuotaEntity.Default);
         await Admin.AlterQuotasAsync(
             alice, new Dictionary<string, double?> { ["producer_byte_rate"] = 1000, ["consumer_byte_rate"] = 2000 });
-        await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = 10 });
+        await Admin.AlterQuotasAsync(defaultUser, new Dictionary<string, double?> { ["producer_byte_rate"] = 10 });
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["consumer_byte_rate"] = null });
         await Wait.UntilAsync(
             async () => await Admin.DescribeQuotasAsync() is { Count: 2 } all && all[alice].Count == 1,
@@ -58,11 +58,11 @@ public sealed class SecurityAdminOnKafkaTests(KafkaServer server) : Administrati
         Assert.Equal(
             [KeyValuePair.Create("producer_byte_rate", 1000d)],
             (await Admin.DescribeQuotasAsync(alice)).Single().Value);
-        Assert.Equal([others], (await Admin.DescribeQuotasAsync(others)).Keys);
+        Assert.Equal([defaultUser], (await Admin.DescribeQuotasAsync(defaultUser)).Keys);
 
-        // The tests that share the broker would be held back by them.
+        // Remove the quotas, which would throttle other tests on the shared broker.
         await Admin.AlterQuotasAsync(alice, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
-        await Admin.AlterQuotasAsync(others, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
+        await Admin.AlterQuotasAsync(defaultUser, new Dictionary<string, double?> { ["producer_byte_rate"] = null });
         await Wait.UntilAsync(
             async () => (await Admin.DescribeQuotasAsync()).Count == 0, expected: "the quotas are gone");
     }

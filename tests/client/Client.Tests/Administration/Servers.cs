@@ -5,8 +5,8 @@ using Milena.Support.Nodes;
 namespace Milena.Client.Tests.Administration;
 
 /// <summary>
-/// One broker with two log directories. The tests of this folder run against Milena and, where its jars are there,
-/// against Apache Kafka.
+/// One broker with two log directories. The tests in this folder run against Milena, and also against Apache Kafka if
+/// the Kafka jars are available.
 /// </summary>
 public interface IAdminServer : IServer
 {
@@ -81,7 +81,7 @@ public sealed class MilenaServers : ICollectionFixture<MilenaServer>;
 [CollectionDefinition(KafkaServer.Collection)]
 public sealed class KafkaServers : ICollectionFixture<KafkaServer>;
 
-/// <summary>A client for each test.</summary>
+/// <summary>Base class that connects a new client for each test.</summary>
 public abstract class AdministrationTest(IAdminServer server) : IAsyncLifetime
 {
     private MilenaClient? _client;

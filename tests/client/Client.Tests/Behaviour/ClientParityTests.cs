@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Client.Tests.Behaviour;
 
-/// <summary>One node, and Apache Kafka where there is one.</summary>
+/// <summary>A single Milena node, plus an Apache Kafka broker if the Kafka jars are available.</summary>
 public sealed class ClustersFixture(KafkaFixture kafka) : IAsyncLifetime
 {
     public MilenaTestBroker Broker { get; private set; } = null!;
@@ -27,7 +27,7 @@ public sealed class ClustersFixture(KafkaFixture kafka) : IAsyncLifetime
             : Broker.BootstrapServers;
         await using (var client = MilenaClient.Connect(address))
         {
-            // Some records have old timestamps, and a broker's check of retention may come at any moment.
+            // Disable retention, which could otherwise delete the records with old timestamps at any moment.
             await client.Admin.CreateTopicAsync(
                 topic, partitions: 4, configs: new Dictionary<string, string> { ["retention.ms"] = "-1" });
         }
@@ -48,13 +48,14 @@ public sealed class ClustersFixture(KafkaFixture kafka) : IAsyncLifetime
     }
 }
 
-/// <summary>What a client does is the same over each transport, with Apache Kafka, and with Confluent.Kafka.</summary>
+/// <summary>Clients must behave the same over each transport, against Apache Kafka, and with Confluent.Kafka.</summary>
 [Trait("Set", "Full")]
 [Collection(KafkaFixture.Collection)]
 public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<ClustersFixture>
 {
     private readonly CancellationToken _deadline = Wait.Token();
 
+    /// <summary>The setups under test. Each names the transport, broker or client library that it varies.</summary>
     public static TheoryData<string> Ways => ["TCP", "Akka remoting", "in process", "Apache Kafka", "Confluent.Kafka"];
 
     [SkippableTheory]
@@ -94,11 +95,11 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
                         Topic("keys", way), new TestRecord($"key-{number % 20}", $"{number}"), keyed: true)));
         for (var key = 0; key < 20; key++)
         {
-            var places = Enumerable.Range(0, 20).Select(round => sent[(round * 20) + key]).ToList();
+            var positions = Enumerable.Range(0, 20).Select(round => sent[(round * 20) + key]).ToList();
             Assert.Equal(
                 Partitioners.Murmur2Random("", System.Text.Encoding.ASCII.GetBytes($"key-{key}"), true, 4),
-                Assert.Single(places.Select(place => place.Partition).Distinct()));
-            Assert.Equal(places.Select(place => place.Offset).Order(), places.Select(place => place.Offset));
+                Assert.Single(positions.Select(place => place.Partition).Distinct()));
+            Assert.Equal(positions.Select(place => place.Offset).Order(), positions.Select(place => place.Offset));
         }
     }
 
@@ -140,10 +141,10 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
 
         async Task CollectAsync(int total, params IReaderUnderTest[] readers)
         {
-            using var enough = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
+            using var stopReading = CancellationTokenSource.CreateLinkedTokenSource(_deadline);
             await Task.WhenAll(
             [
-                .. readers.Select(reader => ReadAsync(reader, seen, total, enough)),
+                .. readers.Select(reader => ReadAsync(reader, seen, total, stopReading)),
                 SendToAllAsync(client, topic, 25),
             ]);
             Assert.Equal(total, seen.Count);
@@ -164,28 +165,28 @@ public sealed class ClientParityTests(ClustersFixture clusters) : IClassFixture<
 
     private static string Topic(string name, string way) => $"{name}-{way.Replace(' ', '-')}";
 
-    private static Task SendToAllAsync(IClientUnderTest client, string topic, int each) =>
+    private static Task SendToAllAsync(IClientUnderTest client, string topic, int recordsPerPartition) =>
         Task.WhenAll(
-            Enumerable.Range(0, 4 * each)
+            Enumerable.Range(0, 4 * recordsPerPartition)
                 .Select(number => client.SendAsync(topic, new TestRecord("key", $"{number}", number % 4))));
 
-    /// <summary>The reader that completes the total ends the others.</summary>
+    /// <summary>Reads until all readers together have seen the total, then cancels the other readers.</summary>
     private static async Task ReadAsync(
         IReaderUnderTest reader,
         ConcurrentDictionary<(int, long), bool> seen,
         int total,
-        CancellationTokenSource enough)
+        CancellationTokenSource stopReading)
     {
         try
         {
             while (seen.Count < total)
             {
-                var record = await reader.NextAsync(enough.Token);
-                // Not committed: during a rebalance that may be refused. What comes twice counts once.
+                var record = await reader.NextAsync(stopReading.Token);
+                // Do not commit, because a commit may fail during a rebalance. A redelivered record counts once.
                 seen[(record.Partition, record.Offset)] = true;
             }
 
-            await enough.CancelAsync();
+            await stopReading.CancelAsync();
         }
         catch (OperationCanceledException) when (seen.Count == total)
         {

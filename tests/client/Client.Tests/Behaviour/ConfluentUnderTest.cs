@@ -6,7 +6,8 @@ using Librdkafka = Confluent.Kafka.Partitioner;
 namespace Milena.Client.Tests.Behaviour;
 
 /// <summary>
-/// The library that most .NET applications use with Kafka today: what it and Milena.Client do differently is a fault.
+/// Adapter for Confluent.Kafka, the most widely used .NET Kafka client. It is the reference: any difference in
+/// behaviour between it and Milena.Client is a bug.
 /// </summary>
 internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
 {
@@ -91,9 +92,9 @@ internal sealed class ConfluentUnderTest(string address) : IClientUnderTest
 
         public async Task<TestRecord> NextAsync(CancellationToken cancellation)
         {
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
-            // The library blocks a thread.
-            var reading = Task.Run(() => _consumer.Consume(either.Token), CancellationToken.None);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+            // Consume blocks, so run it on the thread pool.
+            var reading = Task.Run(() => _consumer.Consume(linked.Token), CancellationToken.None);
             _reading = reading;
             var result = await reading;
             var header = result.Message.Headers.Count > 0

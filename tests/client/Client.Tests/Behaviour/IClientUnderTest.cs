@@ -1,6 +1,6 @@
 namespace Milena.Client.Tests.Behaviour;
 
-/// <summary>A record as the tests of behaviour see it, whatever library carries it.</summary>
+/// <summary>A record in a form that is independent of the client library.</summary>
 public sealed record TestRecord(
     string? Key,
     string? Value,
@@ -9,17 +9,17 @@ public sealed record TestRecord(
     string? Header = null,
     DateTimeOffset? Time = null);
 
-/// <summary>A client library and its way to a cluster, for tests that hold all of them to the same behaviour.</summary>
+/// <summary>Abstracts a client library and its transport, so that the same tests run against each client.</summary>
 public interface IClientUnderTest : IAsyncDisposable
 {
-    /// <param name="record">Its offset is not looked at.</param>
+    /// <param name="record">The record to send. Its offset is ignored.</param>
     /// <param name="keyed">Whether the key chooses the partition, as in the Java client.</param>
-    /// <returns>Where it was written.</returns>
-    /// <exception cref="RejectedException">It was refused.</exception>
+    /// <returns>The partition and offset of the written record.</returns>
+    /// <exception cref="RejectedException">The record was rejected.</exception>
     Task<(int Partition, long Offset)> SendAsync(string topic, TestRecord record, bool keyed = false);
 
-    /// <summary>Reads a topic from its beginning, or from where the group is.</summary>
-    /// <param name="group">Null for all partitions without a group.</param>
+    /// <summary>Reads a topic from the group's committed offsets, or else from the beginning.</summary>
+    /// <param name="group">The consumer group, or null to read all partitions without a group.</param>
     IReaderUnderTest Read(string topic, string? group = null);
 }
 
@@ -27,11 +27,11 @@ public interface IReaderUnderTest : IAsyncDisposable
 {
     Task<TestRecord> NextAsync(CancellationToken cancellation);
 
-    /// <summary>Commits behind all records that were read.</summary>
+    /// <summary>Commits the offsets of all records read so far.</summary>
     Task CommitAsync();
 }
 
-/// <param name="code">Kafka's number of the error.</param>
+/// <param name="code">The Kafka error code.</param>
 public sealed class RejectedException(int code) : Exception($"The record was refused with the code {code}.")
 {
     public int Code { get; } = code;

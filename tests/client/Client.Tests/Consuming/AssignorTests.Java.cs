@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Client.Tests.Consuming;
 
-// Assignors against what the Java client's gave for the same groups: Assignments.java writes the file.
+// Compares the assignors with results of the Java client, which Assignments.java records in assignments.jsonl.
 public sealed partial class AssignorTests
 {
     private static readonly Dictionary<string, Assignor> Assignors =
@@ -61,18 +61,18 @@ public sealed partial class AssignorTests
                         }),
                 ],
                 CreateTopics(recorded));
-            var ours = RunRebalance(Assignors[assignor], group);
-            var javas = ParseAssignment(recorded);
+            var ourAssignment = RunRebalance(Assignors[assignor], group);
+            var javaAssignment = ParseAssignment(recorded);
             // The first round of a cooperative rebalance does not show where the withheld partitions will go.
-            if (javas.Values.Sum(partitions => partitions.Count) == group.Partitions.Count)
+            if (javaAssignment.Values.Sum(partitions => partitions.Count) == group.Partitions.Count)
             {
                 foreach (var part in assignor == "range" ? group.CoPartitioned() : [group])
                 {
-                    var our = part.CostOf(ours);
-                    var java = part.CostOf(javas);
+                    var ourCost = part.CostOf(ourAssignment);
+                    var javaCost = part.CostOf(javaAssignment);
                     Assert.True(
-                        assignor == "range" ? our.RemoteReads <= java.RemoteReads : our.CompareTo(java) <= 0,
-                        $"{our}, Java {java}");
+                        assignor == "range" ? ourCost.RemoteReads <= javaCost.RemoteReads : ourCost.CompareTo(javaCost) <= 0,
+                        $"{ourCost}, Java {javaCost}");
                 }
 
                 compared++;
@@ -105,6 +105,7 @@ public sealed partial class AssignorTests
 
     private static MemberSubscription CreateSubscription(Member member)
     {
+        // Only cooperative members report owned partitions. Their user data is a 4-byte generation: 8 hex digits.
         var owned = member.Data is { Length: 8 } ? member.Assigned : null;
         return new(member.Id, member.Topics)
         {

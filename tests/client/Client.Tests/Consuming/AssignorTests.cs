@@ -3,8 +3,8 @@ using Milena.Model;
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>
-/// The properties of KIP-54, KIP-429 and KIP-881, on seeded groups. Small groups are compared with all their
-/// assignments.
+/// Checks the guarantees of KIP-54, KIP-429 and KIP-881 on seeded random groups. For small groups, the result is
+/// compared with every possible assignment.
 /// </summary>
 public sealed partial class AssignorTests
 {
@@ -20,6 +20,7 @@ public sealed partial class AssignorTests
         {
             var group = RandomGroup(
                 Assignors[assignor], new Random(seed), maxMembers: 4, maxTopics: 3, maxPartitions: 2 + (seed % 2));
+            // The exhaustive search is feasible only for few partitions.
             if (group.Partitions.Count <= 7)
             {
                 var best = group.AllAssignments([.. group.Partitions.Select(partition => new[] { partition })])
@@ -164,8 +165,8 @@ public sealed partial class AssignorTests
     }
 
     /// <summary>
-    /// Claims overlap, come from several generations, and name partitions and topics that are gone or no longer
-    /// subscribed.
+    /// Creates members whose claims (reported owned partitions) overlap, come from different generations, and include
+    /// deleted or unsubscribed partitions.
     /// </summary>
     private static Group RandomGroup(Assignor assignor, Random random, int maxMembers, int maxTopics, int maxPartitions)
     {
@@ -208,7 +209,7 @@ public sealed partial class AssignorTests
         string.Join('\n', assignment.OrderBy(member => member.Key, StringComparer.Ordinal).Select(
             member => $"{member.Key}: {string.Join(' ', member.Value.Select(partition => $"{partition}").Order(StringComparer.Ordinal))}"));
 
-    /// <summary>The model: what an assignment costs, worked out from the definitions.</summary>
+    /// <summary>A reference model of a group that computes the cost of an assignment from the definitions.</summary>
     private sealed class Group(List<MemberSubscription> members, Dictionary<string, AssignableTopic> topics)
     {
         /// <summary>
@@ -239,13 +240,14 @@ public sealed partial class AssignorTests
             members.ConvertAll(
                 member => WithOwnedPartitions(assignor, member, assignment[member.MemberId], generation: 100));
 
+        /// <summary>Splits the topics into sets that have the same partition count and the same subscribers.</summary>
         public IEnumerable<Group> CoPartitioned() => topics.GroupBy(
             topic => (topic.Value.Partitions, string.Join(' ', SubscribersOf(topic.Key))),
             (_, alike) => new Group(members, alike.ToDictionary()));
 
         /// <summary>
-        /// The sum of the squared loads is smallest for the most even assignment. Partitions of other topics do not
-        /// count.
+        /// Imbalance is the sum of the members' squared partition counts, which is smallest for the most even
+        /// assignment. Topics outside this group are ignored.
         /// </summary>
         public (int Imbalance, int RemoteReads, int Moves) CostOf(Dictionary<string, List<TopicPartition>> assignment)
         {

@@ -46,17 +46,17 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
             await SendAsync("once", partition, partition * 100, 100);
         }
 
-        var early = ReadToAsync(second, () => second.Assignment.Count == 3, "three partitions");
-        var values = (await ReadToAsync(first, () => first.Assignment.Count == 3, "both members", after: early))
+        var secondMemberRecords = ReadToAsync(second, () => second.Assignment.Count == 3, "three partitions");
+        var values = (await ReadToAsync(first, () => first.Assignment.Count == 3, "both members", after: secondMemberRecords))
             .Select(record => record.Value).ToList();
-        values.AddRange((await early).Select(record => record.Value));
+        values.AddRange((await secondMemberRecords).Select(record => record.Value));
         await first.CommitAsync(Deadline);
         await first.DisposeAsync();
-        var rest = await ReadToAsync(
+        var remainingRecords = await ReadToAsync(
             second,
             () => second.Assignment is { Count: 6 } all && all.All(partition => second.Position(partition) == 100),
             "the rest");
-        values.AddRange(rest.Select(record => record.Value));
+        values.AddRange(remainingRecords.Select(record => record.Value));
         Assert.Equal(Enumerable.Range(0, 600), values.Order());
     }
 
@@ -64,28 +64,28 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     public async Task Members_hear_that_the_group_has_shared_out_also_when_nothing_has_changed_for_them()
     {
         CreateTopic("single", 1);
-        var shared = new ConcurrentDictionary<string, int>();
-        RebalanceCallbacks Counting(string name) => new()
+        var rebalanceCounts = new ConcurrentDictionary<string, int>();
+        RebalanceCallbacks CreateCountingCallbacks(string name) => new()
         {
             Shared = () =>
             {
-                shared.AddOrUpdate(name, 1, (_, count) => count + 1);
+                rebalanceCounts.AddOrUpdate(name, 1, (_, count) => count + 1);
                 return Task.CompletedTask;
             },
         };
         await using var first = Client.CreateConsumer<string, int>("sharers", Cooperative);
-        first.Subscribe(["single"], Counting("first"));
-        await ReadToAsync(first, () => shared.ContainsKey("first"), "the first share");
+        first.Subscribe(["single"], CreateCountingCallbacks("first"));
+        await ReadToAsync(first, () => rebalanceCounts.ContainsKey("first"), "the first share");
         await using var second = Client.CreateConsumer<string, int>("sharers", Cooperative);
-        second.Subscribe(["single"], Counting("second"));
-        var reading = ReadToAsync(second, () => shared.ContainsKey("second"), "an empty share");
-        await ReadToAsync(first, () => shared["first"] > 1, "the second member", after: reading);
+        second.Subscribe(["single"], CreateCountingCallbacks("second"));
+        var reading = ReadToAsync(second, () => rebalanceCounts.ContainsKey("second"), "an empty share");
+        await ReadToAsync(first, () => rebalanceCounts["first"] > 1, "the second member", after: reading);
         Assert.Equal((1, 0), (first.Assignment.Count, second.Assignment.Count));
 
-        // The leader is asked again without a reason that others would have.
-        var before = shared["second"];
+        // A rejoin by the group leader triggers a rebalance, although nothing has changed.
+        var before = rebalanceCounts["second"];
         first.Rejoin();
-        reading = ReadToAsync(second, () => shared["second"] > before, "another share");
+        reading = ReadToAsync(second, () => rebalanceCounts["second"] > before, "another share");
         await ReadDuringAsync(first, reading, "the second member");
     }
 
@@ -136,7 +136,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         consumer.Subscribe(["leave"], new RebalanceCallbacks { Revoked = _ => consumer.CommitAsync(Deadline) });
         Assert.Equal([0, 1, 2, 3], await ReadAsync(consumer, 4));
         await consumer.DisposeAsync();
-        // The last record was in hand still: it comes again.
+        // The last record still counted as being processed, so it was not committed and is delivered again.
         await using var next = Client.CreateConsumer<string, int>(["leave"], "leavers", Quick);
         Assert.Equal([3, 4], await ReadAsync(next, 2));
     }
@@ -151,9 +151,9 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
             Quick with { MaxPollInterval = TimeSpan.FromMilliseconds(400), AutoCommitInterval = TimeSpan.Zero });
         slow.Subscribe(["slow"], CreateRecordingCallbacks("slow"));
         var record = await slow.NextAsync(Deadline);
-        // A stall may cost it its place at other moments too.
+        // Ignore earlier events: on a slow machine, the member may already have been removed once.
         var before = _events.Count;
-        // It works on the record until another member has it.
+        // The slow member does not poll again until another member has taken over its partition.
         await using (var other = Client.CreateConsumer<string, int>(["slow"], "sloths", Quick))
         {
             Assert.Equal([0, 1], await ReadAsync(other, 2));
@@ -161,7 +161,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
             Assert.False(failure.IsRetriable);
         }
 
-        // The group has no members now, and so takes offsets from outside.
+        // The empty group would accept a commit from a non-member, but the removed member's commit must still fail.
         await Assert.ThrowsAsync<CommitFailedException>(() => slow.CommitAsync(record, Deadline));
         Assert.Equal([1], await ReadAsync(slow, 1));
         Assert.Equal(["slow lost 1", "slow assigned 1"], _events.Skip(before).Take(2));
@@ -181,10 +181,10 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         var before = member.Assignment;
         var events = _events.Count;
         await member.DisposeAsync();
-        await using var back = Client.CreateConsumer<string, int>(
+        await using var restarted = Client.CreateConsumer<string, int>(
             ["names"], "named", options with { InstanceId = "one" });
-        await ReadToAsync(back, () => back.Assignment.Count == 1, "its partition");
-        Assert.Equal(before, back.Assignment);
+        await ReadToAsync(restarted, () => restarted.Assignment.Count == 1, "its partition");
+        Assert.Equal(before, restarted.Assignment);
         Assert.Equal(events, _events.Count);
     }
 
@@ -195,9 +195,9 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         await using var old = Client.CreateConsumer<string, int>(
             ["fence"], "fenced", Quick with { InstanceId = "one" });
         await ReadToAsync(old, () => old.Assignment.Count == 1, "its partition");
-        await using var young = Client.CreateConsumer<string, int>(
+        await using var replacement = Client.CreateConsumer<string, int>(
             ["fence"], "fenced", Quick with { InstanceId = "one" });
-        await ReadToAsync(young, () => young.Assignment.Count == 1, "its partition");
+        await ReadToAsync(replacement, () => replacement.Assignment.Count == 1, "its partition");
         var failure = await Assert.ThrowsAsync<ClientException>(async () => await old.NextAsync(Deadline));
         Assert.Equal(ErrorCode.FencedInstanceId, failure.Code);
     }
@@ -300,6 +300,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(Deadline);
         consumer.Subscribe([kept], new RebalanceCallbacks
         {
+            // Block the revocation until the member exceeds MaxPollInterval and is removed from the group.
             Revoked = _ => Server.WhenAsync(
                 async () => _events.Count > 0
                     || (await Client.Admin.DescribeGroupAsync(group, cancellation: Deadline)).Members.Count == 0),
@@ -324,7 +325,7 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
     }
 
     /// <summary>
-    /// Holds a closing consumer where it disposes its timer, which is before it leaves its group and drops its records.
+    /// Blocks timer disposal, which pauses a closing consumer before it leaves its group and drops its buffered records.
     /// </summary>
     private sealed class HeldTimers : TimeProvider
     {

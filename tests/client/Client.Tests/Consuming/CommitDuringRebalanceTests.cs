@@ -6,8 +6,8 @@ using Milena.Support;
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>
-/// A member begins to join while its commit is on the way, and hears the group's rejection before it hears of its new
-/// generation.
+/// A member starts to rejoin while its commit is in flight. The rejection of the commit arrives before the JoinGroup
+/// response with the new generation.
 /// </summary>
 public sealed class CommitDuringRebalanceTests
 {
@@ -24,8 +24,8 @@ public sealed class CommitDuringRebalanceTests
     private readonly TaskCompletionSource _joinsAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _commits = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // The client goes on within the calls that complete these two, so that it hears the responses in the order of the
-    // calls.
+    // These two release the held responses. Their continuations run synchronously, so the client processes the
+    // responses in the order in which the test completes them.
     private readonly TaskCompletionSource _error = new();
     private readonly TaskCompletionSource _newGeneration = new();
     private int _joins;
@@ -95,7 +95,7 @@ public sealed class CommitDuringRebalanceTests
         switch (request)
         {
             case OffsetFetchRequest:
-                // The member has its partition. It never learns where to begin, so that no fetch needs a response.
+                // The member has its partition. Never return the start offset, so that the member sends no fetch.
                 _reads.TrySetResult();
                 return new TaskCompletionSource().Task;
             case JoinGroupRequest when Volatile.Read(ref _joins) == 2:

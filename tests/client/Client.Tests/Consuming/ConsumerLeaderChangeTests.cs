@@ -8,7 +8,7 @@ using Milena.Wire;
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>
-/// What a consumer does when replicas respond differently, with two brokers that respond by the book.
+/// How a consumer handles leader changes, log truncation and fetch errors, tested against two scripted brokers.
 /// </summary>
 public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
 {
@@ -73,14 +73,14 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     public async Task Records_before_a_cut_are_read_though_more_was_fetched()
     {
         var epoch = 1;
-        var isCut = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var fetchedAfterTruncation = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _brokers.Epoch = () => Volatile.Read(ref epoch);
         _brokers.EndOf = _ => 3;
         _brokers.OnFetch = (_, offset, _) =>
         {
             if (Volatile.Read(ref epoch) == 2)
             {
-                isCut.TrySetResult();
+                fetchedAfterTruncation.TrySetResult();
                 return new() { Records = CreateBatch(offset, epoch: offset < 3 ? 1 : 2), HighWatermark = 9 };
             }
 
@@ -92,7 +92,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, (await consumer.NextAsync(_deadline)).Offset);
         Volatile.Write(ref epoch, 2);
-        await isCut.Task.WaitAsync(_deadline);
+        await fetchedAfterTruncation.Task.WaitAsync(_deadline);
         for (var offset = 1; offset < 5; offset++)
         {
             Assert.Equal(offset, (await consumer.NextAsync(_deadline)).Offset);
@@ -165,16 +165,16 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     /// <param name="isLeft">
-    /// Whether the application goes elsewhere before it hears of the error, which is old then.
+    /// Whether the application seeks before the error is thrown, which makes the error obsolete.
     /// </param>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Records_that_lie_ready_are_given_before_the_error_that_ends_reading(bool isLeft)
     {
-        var isRead = false;
+        var rejectFetches = false;
         var isRejected = false;
-        var isNoted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var rejectionProcessed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _brokers.OnFetch = (_, offset, _) =>
         {
             if (offset == 0)
@@ -182,7 +182,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
                 return new() { Records = CreateBatches(0, 1, 2), HighWatermark = 3 };
             }
 
-            if (!Volatile.Read(ref isRead))
+            if (!Volatile.Read(ref rejectFetches))
             {
                 return new() { HighWatermark = 3 };
             }
@@ -192,10 +192,11 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         };
         _brokers.Epoch = () =>
         {
-            // This client asks for the leaders after each response: by then it has noted the rejection.
+            // With MetadataMaxAge zero, the client requests metadata after each response. At this point it has
+            // therefore processed the rejection.
             if (Volatile.Read(ref isRejected))
             {
-                isNoted.TrySetResult();
+                rejectionProcessed.TrySetResult();
             }
 
             return 1;
@@ -206,13 +207,13 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
             new Consumer<string, int>(cluster, null, new ConsumerOptions(), Serdes.For<string>(), Serdes.For<int>());
         consumer.Assign(new Dictionary<TopicPartition, long> { [Partition] = 0 });
         Assert.Equal(0, (await consumer.NextAsync(_deadline)).Value);
-        Volatile.Write(ref isRead, true);
-        await isNoted.Task.WaitAsync(_deadline);
+        Volatile.Write(ref rejectFetches, true);
+        await rejectionProcessed.Task.WaitAsync(_deadline);
         Assert.Equal([1, 2], (await consumer.NextBatchAsync(_deadline)).Select(record => record.Value));
         if (isLeft)
         {
-            // The partition can be read again: another rejection would be no old one.
-            Volatile.Write(ref isRead, false);
+            // Stop rejecting fetches, because a rejection after the seek would be a new error.
+            Volatile.Write(ref rejectFetches, false);
             consumer.Seek(Partition, 0);
             Assert.Equal(0, (await consumer.NextBatchAsync(_deadline))[0].Value);
             return;
@@ -223,8 +224,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// A batch that is full leaves the rest of a response for the next one, so that the application may never come to
-    /// the end of all that was fetched.
+    /// A full batch leaves the rest of a fetch response for the next call, so the buffer may never become empty. An
+    /// error must not wait for an empty buffer.
     /// </summary>
     [Fact]
     public async Task A_partition_that_cannot_be_read_is_notified_of_though_records_of_others_always_lie_ready()
@@ -318,8 +319,8 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// One batch for each record from offset 0 on. Below zero: -1 for a value that is no number, -2 for a damaged
-    /// batch, which lies at offset 1.
+    /// Creates one single-record batch per number, at that offset. A negative number creates a bad batch at offset 1:
+    /// -1 has a value that cannot be deserialized, and -2 has a CRC mismatch.
     /// </summary>
     private static Records CreateBatches(params int[] numbers)
     {
@@ -353,6 +354,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
 
         public Func<int> Epoch { get; set; } = () => 1;
 
+        /// <summary>Maps the broker id, the fetch offset and the client's rack to a response.</summary>
         public Func<int, long, string, FetchResponse.PartitionData> OnFetch { get; set; } = (_, _, _) => new();
 
         public Func<int, long> EndOf { get; set; } = _ => -1;
@@ -407,7 +409,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         };
 
         /// <summary>
-        /// Completes when records from an offset on were asked for, so that those before it have come.
+        /// Completes when the consumer fetches from this offset, which shows that it has received the earlier records.
         /// </summary>
         public Task Asked(long offset) =>
             _asked.GetOrAdd(offset, _ => new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
@@ -418,7 +420,7 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
             return new OffsetCommitResponse { Topics = [new() { Name = "t", Partitions = [new()] }] };
         }
 
-        /// <summary>Without sessions, so that each request says what it wants.</summary>
+        /// <summary>Creates no fetch session, so that every request lists its partition and offset.</summary>
         private FetchResponse Fetch(int broker, FetchRequest fetch)
         {
             var wanted = fetch.Topics[0].Partitions[0];

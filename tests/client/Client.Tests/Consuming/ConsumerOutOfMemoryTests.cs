@@ -36,7 +36,7 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
         Assert.InRange(failures, 1, 2);
     }
 
-    /// <summary>Has no memory for one number, twice.</summary>
+    /// <summary>Throws an out-of-memory error the first two times it reads the given number.</summary>
     private sealed class Numbers(int unlucky) : ISerde<int>
     {
         private int _tries;

@@ -36,7 +36,7 @@ public sealed class ConsumerOutageTests
             Assert.Equal(Model.ErrorCode.NetworkException, failure.Code);
         }
 
-        // No time-out is what ends a wait here.
+        // With timeouts this long, only cancellation or disposal can end the waits below.
         await using var client = MilenaClient.Connect(
             address, new ClientOptions { CallTimeout = TimeSpan.FromHours(1), RequestTimeout = TimeSpan.FromHours(1) });
         var consumer = client.CreateConsumer<string, int>(["nowhere"], "nobodies");

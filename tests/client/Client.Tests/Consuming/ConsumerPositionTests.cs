@@ -125,9 +125,9 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
                 "reset", null, hours, timestamp: now.AddHours(-hours), cancellation: Deadline);
         }
 
-        Assert.Equal(3, await FirstAsync(OffsetReset.Earliest));
-        Assert.Equal(2, await FirstAsync(OffsetReset.ByDuration(TimeSpan.FromMinutes(150))));
-        var lost = await Assert.ThrowsAsync<OffsetLostException>(() => FirstAsync(OffsetReset.None));
+        Assert.Equal(3, await ReadFromInvalidOffsetAsync(OffsetReset.Earliest));
+        Assert.Equal(2, await ReadFromInvalidOffsetAsync(OffsetReset.ByDuration(TimeSpan.FromMinutes(150))));
+        var lost = await Assert.ThrowsAsync<OffsetLostException>(() => ReadFromInvalidOffsetAsync(OffsetReset.None));
         Assert.Equal((partition, (long?)77), (lost.Partition, lost.Offset));
 
         await using var latest = Client.CreateConsumer<string, int>(
@@ -137,7 +137,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
         await SendAsync("reset", 0, 0, 1);
         Assert.Equal([0], await ReadAsync(latest, 1));
 
-        async Task<int> FirstAsync(OffsetReset reset)
+        async Task<int> ReadFromInvalidOffsetAsync(OffsetReset reset)
         {
             await using var consumer = Client.CreateConsumer<string, int>(
                 options: new ConsumerOptions { OffsetReset = reset });
@@ -278,6 +278,7 @@ public abstract class ConsumerPositionTests(IServer server) : ConsumerTest(serve
 
     private void WriteTransaction(string topic, string value, bool commit)
     {
+        // Key type 1 selects the transaction coordinator.
         var find = Ask<FindCoordinatorResponse>(
             ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["payer"] });
         Assert.NotEqual(ErrorCode.TransactionalIdAuthorizationFailed, find.Coordinators[0].ErrorCode);

@@ -9,7 +9,7 @@ public sealed class ConsumerProtocolOnMilenaTests(NodeFixture node) : ConsumerPr
 [Collection(KafkaFixture.Collection)]
 public sealed class ConsumerProtocolOnKafkaTests(KafkaFixture kafka) : ConsumerProtocolTests(kafka);
 
-/// <summary>Groups whose partitions the coordinator shares out (KIP-848).</summary>
+/// <summary>The consumer group protocol of KIP-848, in which the coordinator assigns the partitions.</summary>
 public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(server)
 {
     private static readonly ConsumerOptions Newer = new() { GroupProtocol = GroupProtocol.Consumer };

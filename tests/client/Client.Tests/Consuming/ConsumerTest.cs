@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>A client for one test, and what the test needs done to its server.</summary>
+/// <summary>Base class with a new client for each test, and helpers to create topics and send and read records.</summary>
 public abstract class ConsumerTest(IServer server) : IAsyncLifetime
 {
     private readonly List<MilenaClient> _clients = [];
@@ -13,7 +13,7 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
 
     protected string Address => $"127.0.0.1:{server.Port}";
 
-    /// <summary>Ends what would wait for ever.</summary>
+    /// <summary>Cancelled at the test timeout, so that no wait hangs forever.</summary>
     protected CancellationToken Deadline { get; } = Wait.Token();
 
     protected MilenaClient Client => _clients[0];
@@ -78,7 +78,7 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
         AwaitPartitions(topic, count);
     }
 
-    /// <summary>A broker hears of new partitions later than the controller that has responded.</summary>
+    /// <summary>Waits until the broker serves the new partitions, which is later than the controller responds.</summary>
     private void AwaitPartitions(string topic, int count)
     {
         var request = new ListOffsetsRequest
@@ -123,11 +123,12 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
                 number => Client.SendAsync<string, int>(
                     topic, null, number, partition: partition, cancellation: Deadline).AsTask()));
 
-    /// <summary>Reads until the condition holds, so that the group can go on meanwhile.</summary>
+    /// <summary>Reads until the condition holds. Reading lets the consumer take part in rebalances.</summary>
     /// <param name="condition">
-    /// On the consumer's assignment, positions or lag, or on what its rebalance callbacks have done.
+    /// May depend on the consumer's assignment, positions or lag, or on the effects of its rebalance callbacks.
     /// </param>
-    /// <param name="after">Must have completed too, such as the wait of another member.</param>
+    /// <param name="what">Describes the condition in the failure message.</param>
+    /// <param name="after">A task that must also complete, such as the read loop of another member.</param>
     protected async Task<List<ConsumedRecord<string, int>>> ReadToAsync(
         Consumer<string, int> consumer, Func<bool> condition, string what, Task? after = null)
     {
@@ -156,7 +157,7 @@ public abstract class ConsumerTest(IServer server) : IAsyncLifetime
         }
     }
 
-    /// <summary>Reads until a task has completed, so that the group can go on meanwhile.</summary>
+    /// <summary>Reads until the task completes. Reading lets the consumer take part in rebalances.</summary>
     protected Task ReadDuringAsync(Consumer<string, int> consumer, Task task, string what) =>
         ReadToAsync(consumer, () => true, what, task);
 

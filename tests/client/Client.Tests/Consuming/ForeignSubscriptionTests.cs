@@ -8,19 +8,20 @@ namespace Milena.Client.Tests.Consuming;
 public sealed class ForeignSubscriptionTests
 {
     /// <summary>
-    /// Version 1 without its field, as segmentio/kafka-go and programs with kafkajs write it: the topic "t", and no
-    /// user data.
+    /// A version 1 subscription that omits the owned partitions field, as segmentio/kafka-go and programs that use
+    /// kafkajs write it. It contains the topic "t" and empty user data.
     /// </summary>
     private static readonly byte[] Incomplete = [0, 1, 0, 0, 0, 1, 0, 1, (byte)'t', 0, 0, 0, 0];
 
+    /// <summary>A version 1 subscription that declares nine topics but contains none.</summary>
     private static readonly byte[] Damaged = [0, 1, 0, 0, 0, 9];
 
     [Fact]
     public async Task A_leader_gives_partitions_to_a_member_that_leaves_fields_out_and_none_to_one_that_it_cannot_read()
     {
         using var stopping = new CancellationTokenSource(Wait.Timeout);
-        var shared = new TaskCompletionSource<SyncGroupRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var joined = 0;
+        var syncRequest = new TaskCompletionSource<SyncGroupRequest>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var joinCount = 0;
         var brokers = new ModelBrokers(partitions: 2)
         {
             Other = request =>
@@ -33,7 +34,7 @@ public sealed class ForeignSubscriptionTests
                             Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }],
                         };
                     case JoinGroupRequest join:
-                        Interlocked.Increment(ref joined);
+                        Interlocked.Increment(ref joinCount);
                         return new JoinGroupResponse
                         {
                             MemberId = "leader",
@@ -48,7 +49,7 @@ public sealed class ForeignSubscriptionTests
                             ],
                         };
                     case SyncGroupRequest sync:
-                        shared.TrySetResult(sync);
+                        syncRequest.TrySetResult(sync);
                         return new SyncGroupResponse();
                     case HeartbeatRequest:
                         return new HeartbeatResponse();
@@ -62,11 +63,11 @@ public sealed class ForeignSubscriptionTests
         await using var client = MilenaClient.Connect(brokers, "model:1");
         await using var consumer = client.CreateConsumer<string, int>([ModelBrokers.Topic], "group");
         var reading = consumer.NextBatchAsync(stopping.Token).AsTask();
-        var shares = (await shared.Task.WaitAsync(stopping.Token)).Assignments.ToDictionary(
+        var partitionCounts = (await syncRequest.Task.WaitAsync(stopping.Token)).Assignments.ToDictionary(
             assignment => assignment.MemberId,
             assignment => GroupMessages.DecodeAssignment(assignment.Assignment).Count);
-        Assert.Equal((1, 1, 0), (shares["leader"], shares["incomplete"], shares.GetValueOrDefault("damaged")));
-        Assert.Equal(1, joined);
+        Assert.Equal((1, 1, 0), (partitionCounts["leader"], partitionCounts["incomplete"], partitionCounts.GetValueOrDefault("damaged")));
+        Assert.Equal(1, joinCount);
         await stopping.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
     }

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>A group whose coordinator is scripted, and a member that is not called after it has joined.</summary>
+/// <summary>Background membership against a scripted coordinator. The consumer is not polled after it joins.</summary>
 public sealed class GroupMembershipTests
 {
     private readonly CancellationToken _deadline = Wait.Token();
@@ -20,10 +20,10 @@ public sealed class GroupMembershipTests
     {
         await using var client = Connect();
         await using var consumer = await JoinAsync(client);
-        var place = consumer.GroupMetadata;
+        var groupMetadata = consumer.GroupMetadata;
         var before = Volatile.Read(ref _heartbeats);
         await _heartbeat.WhenAsync(() => Volatile.Read(ref _heartbeats) > before + 5);
-        Assert.Equal(place, consumer.GroupMetadata);
+        Assert.Equal(groupMetadata, consumer.GroupMetadata);
     }
 
     [Fact]
@@ -45,16 +45,17 @@ public sealed class GroupMembershipTests
         Assert.Equal(7, consumer.GroupMetadata!.Generation);
     }
 
-    /// <remarks>The others would wait for it until its session ends.</remarks>
+    /// <remarks>The group would wait for an abandoned member until its session times out.</remarks>
     [Theory]
     [InlineData(GroupProtocol.Classic)]
     [InlineData(GroupProtocol.Consumer)]
     public async Task A_consumer_that_is_closed_before_its_join_completes_leaves_no_member_behind(
         GroupProtocol protocol)
     {
-        // This group puts no member out: its response may come before the consumer has given the request up.
+        // Skip the script's fencing of the first heartbeat, because the response may arrive before the consumer has
+        // abandoned the request.
         _heartbeats = 1;
-        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var joinSent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var responded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var client = Connect(request =>
         {
@@ -63,22 +64,22 @@ public sealed class GroupMembershipTests
                 return Task.CompletedTask;
             }
 
-            asked.TrySetResult();
+            joinSent.TrySetResult();
             return responded.Task;
         });
         var consumer = client.CreateConsumer<string, int>(
             [ModelBrokers.Topic], "group", new ConsumerOptions { GroupProtocol = protocol });
         var next = consumer.NextBatchAsync(_deadline).AsTask();
-        await asked.Task.WaitAsync(_deadline);
-        var began = Stopwatch.StartNew();
+        await joinSent.Task.WaitAsync(_deadline);
+        var stopwatch = Stopwatch.StartNew();
         var closing = consumer.DisposeAsync().AsTask();
         await Wait.WhenAsync(consumer.NextChange, () => consumer.GroupMetadata!.Generation < 0);
         responded.SetResult();
         await closing;
         await Assert.ThrowsAnyAsync<Exception>(() => next);
-        // Where the machine stood still for so long, the consumer was right to give up.
+        // If the machine stalled for the whole response timeout, the consumer may close without a leave request.
         Assert.True(
-            Volatile.Read(ref _goodbyes) == 1 || began.Elapsed >= CoordinatorConnection.ResponseTimeout,
+            Volatile.Read(ref _goodbyes) == 1 || stopwatch.Elapsed >= CoordinatorConnection.ResponseTimeout,
             $"{_goodbyes} goodbyes");
     }
 

@@ -39,7 +39,7 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
                     await java.StandardOutput.ReadLineAsync(Deadline) ?? "",
                     await java.StandardOutput.ReadLineAsync(Deadline) ?? "",
                 ]);
-            // Then it leaves the group; after a kill, its session would have to end first.
+            // On SIGTERM the Java consumer leaves the group. SIGKILL would mean waiting for its session timeout.
             using var ending = Process.Start("kill", ["-TERM", $"{java.Id}"]);
             await ReadToAsync(consumer, () => consumer.Assignment.Count == 4, "the partitions of the Java consumer");
         }
@@ -67,7 +67,7 @@ public sealed class JavaGroupMemberTests(NodeFixture node) : ConsumerTest(node)
         ];
         var process = Process.Start(
             new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        // Its log goes nowhere: the pipe's reader throws the lines away.
+        // Drain and discard the log on standard error.
         process.ErrorDataReceived += (_, _) => { };
         process.BeginErrorReadLine();
         return process;

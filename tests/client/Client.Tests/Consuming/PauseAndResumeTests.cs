@@ -7,7 +7,7 @@ using Milena.Wire;
 namespace Milena.Client.Tests.Consuming;
 
 /// <summary>
-/// Partitions that a consumer begins to read while the broker holds its fetch. The test serves each fetch itself.
+/// A consumer resumes or seeks a partition while its long-polling fetch is pending. The tests answer each fetch manually.
 /// </summary>
 public sealed class PauseAndResumeTests : IAsyncLifetime
 {
@@ -71,6 +71,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         var held = await HoldWithoutBusyAsync();
         _consumer.Resume(Busy);
         var extra = await ExpectFetchAsync(Busy);
+        // The extra fetch has a short wait and uses no fetch session (epoch -1).
         Assert.Equal((MaxWaitMs / 50, -1), (extra.Request.MaxWaitMs, extra.Request.SessionEpoch));
         if (isHeldCompletedFirst)
         {
@@ -123,7 +124,7 @@ public sealed class PauseAndResumeTests : IAsyncLifetime
         public IEnumerable<int> Partitions =>
             Request.Topics[0].Partitions.Select(partition => partition.Partition).Order();
 
-        /// <summary>Without a session, so that each request names all its partitions.</summary>
+        /// <summary>Returns no records and creates no session, so that each request lists all its partitions.</summary>
         public void Respond() => Response.SetResult(new FetchResponse());
 
         public void Respond(TopicPartition partition, long offset)

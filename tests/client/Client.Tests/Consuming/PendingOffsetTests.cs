@@ -13,7 +13,7 @@ public sealed class PendingOffsetTests
     public async Task A_consumer_waits_for_them(bool readCommitted)
     {
         var deadline = Wait.Token();
-        var asked = 0;
+        var attempts = 0;
         var brokers = new ModelBrokers(partitions: 1)
         {
             Other = request => request switch
@@ -34,6 +34,7 @@ public sealed class PendingOffsetTests
         var partition = new TopicPartition(ModelBrokers.Topic, 0);
         Assert.Equal(5, (await consumer.CommittedAsync([partition], deadline))[partition].Offset);
 
+        // The old offset is 3. A pending transaction commits offset 5, which becomes stable at the third attempt.
         (long Offset, ErrorCode Error) FetchOffset(bool requireStable)
         {
             if (!requireStable)
@@ -41,8 +42,8 @@ public sealed class PendingOffsetTests
                 return (3, ErrorCode.None);
             }
 
-            asked++;
-            return asked < 3 ? (-1, ErrorCode.UnstableOffsetCommit) : (5, ErrorCode.None);
+            attempts++;
+            return attempts < 3 ? (-1, ErrorCode.UnstableOffsetCommit) : (5, ErrorCode.None);
         }
 
         static OffsetFetchResponse Respond((long Offset, ErrorCode Error) partition) => new()

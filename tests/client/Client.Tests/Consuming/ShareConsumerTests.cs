@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Consuming;
 
-/// <summary>Share groups (KIP-932): records go to one member each, and come back until one accepts them.</summary>
+/// <summary>Share groups (KIP-932): each record goes to one member, and is redelivered until it is accepted.</summary>
 public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
 {
     protected static readonly ShareConsumerOptions ByHand = new()
@@ -19,19 +19,19 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         await PrepareAsync("shared", 1);
         await using var first = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
         await using var second = Client.CreateShareConsumer<string, int>(["shared"], "shared", ByHand);
-        var mine = first.NextAsync(Deadline).AsTask();
-        var theirs = second.NextAsync(Deadline).AsTask();
-        for (var number = 0; !mine.IsCompleted || !theirs.IsCompleted; number++)
+        var firstRecord = first.NextAsync(Deadline).AsTask();
+        var secondRecord = second.NextAsync(Deadline).AsTask();
+        for (var number = 0; !firstRecord.IsCompleted || !secondRecord.IsCompleted; number++)
         {
-            // A producer's batch goes to one member as a whole, whichever asks first.
+            // A whole batch goes to the member that fetches first, so keep sending until both members have a record.
             await SendAsync("shared", 0, number, 1);
         }
 
-        // On a slow machine a member's time may be up, and its records are delivered again.
+        // On a slow machine a record's lock may expire, and then both members legitimately get the same record.
         Assert.True(
-            (await theirs).DeliveryCount > 1
-                || (await mine).DeliveryCount > 1
-                || (await mine).Value != (await theirs).Value,
+            (await secondRecord).DeliveryCount > 1
+                || (await firstRecord).DeliveryCount > 1
+                || (await firstRecord).Value != (await secondRecord).Value,
             "Two members have one record in hand.");
     }
 
@@ -58,12 +58,12 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
             }
 
             await first.CommitAsync(Deadline);
-            var again = await first.NextAsync(Deadline);
-            Assert.Equal((2, 2), (again.Value, again.DeliveryCount));
-            await first.RenewAsync(again, Deadline);
+            var redelivered = await first.NextAsync(Deadline);
+            Assert.Equal((2, 2), (redelivered.Value, redelivered.DeliveryCount));
+            await first.RenewAsync(redelivered, Deadline);
         }
 
-        // The first member has left with two records in hand.
+        // The first member left without acknowledging records 2 and 3.
         await using var second = Client.CreateShareConsumer<string, int>(["answered"], "answered");
         Assert.Equal(
             [(2, 3), (3, 2)],
@@ -77,7 +77,7 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         Task.WhenAll(CheckLostAcceptanceAsync(acceptsFirst: false), CheckLostAcceptanceAsync(acceptsFirst: true));
 
     /// <param name="acceptsFirst">
-    /// The connection breaks with the acceptance on its way; otherwise before the record is accepted.
+    /// If true, the connection breaks while the acknowledgement is in flight. If false, it breaks before that.
     /// </param>
     private async Task CheckLostAcceptanceAsync(bool acceptsFirst)
     {
@@ -87,14 +87,14 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
             ConfigResource.Group(name), "share.record.lock.duration.ms", "15000", Deadline);
         await PrepareAsync(name, 1);
         await SendAsync(name, 0, 0, 1);
-        var inHand = NewEvent();
+        var recordReceived = NewEvent();
         var broken = NewEvent();
         var restarted = NewEvent();
         await using var client = MilenaClient.Connect(
             new WatchedTransport { Asking = BreakOnce }, Address, new ClientOptions());
         await using var consumer = client.CreateShareConsumer<string, int>([name], name, ByHand);
         var record = await consumer.NextAsync(Deadline);
-        inHand.SetResult();
+        recordReceived.SetResult();
         if (!acceptsFirst)
         {
             await restarted.Task.InTime();
@@ -105,16 +105,16 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
         await Assert.ThrowsAsync<CommitFailedException>(() => consumer.CommitAsync(Deadline));
 
         // The loss is reported once.
-        var again = await consumer.NextAsync(Deadline);
-        Assert.Equal(record.Offset, again.Offset);
-        consumer.Acknowledge(again);
+        var redelivered = await consumer.NextAsync(Deadline);
+        Assert.Equal(record.Offset, redelivered.Offset);
+        consumer.Acknowledge(redelivered);
         await consumer.CommitAsync(Deadline);
 
         static TaskCompletionSource NewEvent() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         void BreakOnce(ApiKey key, IRequestMessage request)
         {
-            if (request is not ShareFetchRequest fetch || !inHand.Task.IsCompleted)
+            if (request is not ShareFetchRequest fetch || !recordReceived.Task.IsCompleted)
             {
                 return;
             }
@@ -149,12 +149,12 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
                 .Offset);
     }
 
-    /// <summary>A group that begins at the first record.</summary>
+    /// <summary>Creates a topic, and configures a share group of the same name to start at the earliest offset.</summary>
     protected async Task PrepareAsync(string name, int partitions)
     {
         await Client.Admin.AlterConfigAsync(
             ConfigResource.Group(name), "share.auto.offset.reset", "earliest", Deadline);
-        // Later, so that a broker that knows the topic knows where the group begins.
+        // Create the topic last: a broker that knows the topic has then also applied the group config.
         CreateTopic(name, partitions);
     }
 
@@ -170,7 +170,7 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
     }
 }
 
-/// <summary>And what only Milena has, or Kafka from 4.4 on.</summary>
+/// <summary>Adds tests for features that exist only in Milena, or in Kafka 4.4 and later.</summary>
 [Trait("Set", "Full")]
 [Collection(NodeFixture.Collection)]
 public sealed class ShareConsumerOnMilenaTests(NodeFixture node) : ShareConsumerTests(node)

@@ -5,10 +5,10 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Gateways;
 
-/// <summary>Splitting, backpressure and reassembly of frames.</summary>
+/// <summary>Splitting frames into pieces (size-limited Akka messages), backpressure, and reassembly.</summary>
 public sealed class FlowControlTests
 {
-    /// <summary>Replaced as a whole: a sender that waited goes on in another thread.</summary>
+    /// <summary>Immutable and volatile, because a blocked sender resumes on another thread.</summary>
     private volatile ImmutableList<Piece> _sent = [];
     private readonly TestSignal _sending = new();
 

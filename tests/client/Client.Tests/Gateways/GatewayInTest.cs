@@ -12,14 +12,13 @@ using Milena.Wire;
 namespace Milena.Client.Tests.Gateways;
 
 /// <summary>
-/// A gateway in an actor system of its own, in front of handlers that the test gives, and a client that reaches it over
-/// loopback.
+/// Hosts a gateway with test-supplied request handlers in its own actor system, and connects to it over loopback.
 /// </summary>
 internal sealed class GatewayInTest : IAsyncDisposable
 {
     private readonly RemotingTransport _transport;
 
-    /// <param name="gateway">What stands at the gateway's address; null for nothing.</param>
+    /// <param name="gateway">The actor to start at the gateway's address, or null to start none.</param>
     public GatewayInTest(Props? gateway, SessionSettings? client = null)
     {
         System = ActorSystem.Create(
@@ -28,7 +27,7 @@ internal sealed class GatewayInTest : IAsyncDisposable
         _transport = new RemotingTransport(settings: client ?? LongTimeouts);
     }
 
-    /// <summary>For a client that no stall of the machine makes give up.</summary>
+    /// <summary>Client timeouts that are long enough to survive a stalled test machine.</summary>
     public static SessionSettings LongTimeouts { get; } = new()
     {
         OpenTimeout = Wait.Timeout,

@@ -7,7 +7,7 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests.Gateways;
 
-/// <summary>How a gateway treats the requests of a client, whatever they mean.</summary>
+/// <summary>The gateway's ordering, limits and error handling, independent of the request type.</summary>
 public sealed class GatewayRequestTests
 {
     private readonly TaskCompletionSource<CancellationToken> _started =
@@ -41,27 +41,17 @@ public sealed class GatewayRequestTests
         });
         await using var connection = await gateway.ConnectAsync();
         var batch = new byte[100_000];
-        var responses =
-            await Task.WhenAll(
-                Enumerable.Range(0, 200).Select(
-                    number => RequestAsync<ProduceResponse>(connection, ApiKey.Produce, new ProduceRequest
-                    {
-                        TimeoutMs = number,
-                        TopicData =
-                    [
-                        new()
-                        {
-                            Name = "t",
-                            PartitionData =
-                            [
-                                new()
-                                {
-                                    Records = new Records(batch.AsMemory(0, number % 10 == 0 ? batch.Length : 10)),
-                                },
-                            ],
-                        }
-                    ],
-                    })));
+        var responses = await Task.WhenAll(Enumerable.Range(0, 200).Select(number =>
+        {
+            // TimeoutMs carries the request's number. Every tenth request is large.
+            var records = new Records(batch.AsMemory(0, number % 10 == 0 ? batch.Length : 10));
+            var request = new ProduceRequest
+            {
+                TimeoutMs = number,
+                TopicData = [new() { Name = "t", PartitionData = [new() { Records = records }] }],
+            };
+            return RequestAsync<ProduceResponse>(connection, ApiKey.Produce, request);
+        }));
         Assert.Equal(Enumerable.Range(0, 200), seen);
         Assert.Equal(200, responses.Length);
     }
@@ -144,13 +134,13 @@ public sealed class GatewayRequestTests
         });
         await using var connection = await gateway.ConnectAsync();
         await using var other = await gateway.ConnectAsync();
-        var underWay = RequestAsync<FetchResponse>(other, ApiKey.Fetch, new FetchRequest());
+        var inFlight = RequestAsync<FetchResponse>(other, ApiKey.Fetch, new FetchRequest());
         var error = await Assert.ThrowsAsync<IOException>(
             () => RequestAsync<MetadataResponse>(connection, ApiKey.Metadata, new MetadataRequest()));
         Assert.Contains("failed to handle Metadata", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("a bug", error.Message, StringComparison.Ordinal);
         _end.SetResult();
-        using var response = await underWay;
+        using var response = await inFlight;
     }
 
     [Fact]
@@ -228,7 +218,7 @@ public sealed class GatewayRequestTests
     private static Task<Answer<T>> RequestAsync<T>(IBrokerConnection connection, ApiKey key, IRequestMessage request)
         where T : IResponseMessage => connection.AskAsync<T>(key, request, Wait.Timeout, CancellationToken.None);
 
-    /// <summary>Fetches wait until the test ends them, or their client is gone; others are served at once.</summary>
+    /// <summary>Holds a fetch until the test releases it or the client disconnects. Answers other requests at once.</summary>
     private async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, IRequestMessage request)
     {
         if (request is not FetchRequest)

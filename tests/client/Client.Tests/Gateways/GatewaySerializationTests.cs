@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.Client.Tests.Gateways;
 
-/// <summary>Clients and nodes of different versions meet, so these bytes stay as they are.</summary>
+/// <summary>Pins the wire format, which clients and nodes of different versions must agree on.</summary>
 public sealed class GatewaySerializationTests : IDisposable
 {
     private readonly ActorSystem _system = ActorSystem.Create(
@@ -47,6 +47,7 @@ public sealed class GatewaySerializationTests : IDisposable
     [Fact]
     public void A_piece_may_get_a_longer_header()
     {
+        // Header length 11, position 258, two unknown header bytes, then the body.
         var piece = Assert.IsType<Piece>(
             _serializer.FromBinary(Convert.FromHexString("0B0000000000000102" + "7777" + "AABB"), "p"));
         Assert.Equal((258, "AABB"), (piece.Position, Convert.ToHexString(piece.Body.Span)));

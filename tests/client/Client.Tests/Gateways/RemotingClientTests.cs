@@ -12,7 +12,7 @@ public sealed class ClusterFixture : IAsyncLifetime
 {
     public InProcessCluster Cluster { get; private set; } = null!;
 
-    /// <summary>The address of every node, by Akka remoting.</summary>
+    /// <summary>The Akka remoting addresses of all nodes, separated by commas.</summary>
     public string Address =>
         string.Join(
             ',', Enumerable.Range(1, 3).Select(id => $"akka.tcp://milena@127.0.0.1:{Cluster.ClusterPortOf(id)}"));
@@ -28,7 +28,7 @@ public sealed class ClusterFixture : IAsyncLifetime
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 }
 
-/// <summary>What works over TCP, over Akka remoting.</summary>
+/// <summary>Basic client operations over Akka remoting instead of TCP.</summary>
 public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<ClusterFixture>, IAsyncLifetime
 {
     private readonly MilenaClient _client = MilenaClient.Connect(nodes.Address);
@@ -142,7 +142,7 @@ public sealed class RemotingClientTests(ClusterFixture nodes) : IClassFixture<Cl
         }
 
         Assert.False(system.WhenTerminated.IsCompleted);
-        using var bare = ActorSystem.Create("bare", QuietSystem.With("akka.actor.provider = remote"));
-        Assert.Throws<ArgumentException>(() => new RemotingTransport(bare));
+        using var systemWithoutSerializer = ActorSystem.Create("bare", QuietSystem.With("akka.actor.provider = remote"));
+        Assert.Throws<ArgumentException>(() => new RemotingTransport(systemWithoutSerializer));
     }
 }

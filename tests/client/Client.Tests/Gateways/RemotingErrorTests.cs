@@ -7,8 +7,7 @@ using Milena.Support;
 namespace Milena.Client.Tests.Gateways;
 
 /// <summary>
-/// Each way in which a node may be missing, wrong or broken is an exception with a reason, and never a wait without
-/// end.
+/// A missing, misconfigured or broken node must cause an exception that gives the reason, and never a hang.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class RemotingErrorTests
@@ -150,7 +149,7 @@ public sealed class RemotingErrorTests
             ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None);
     }
 
-    /// <returns>False while the name of one that has ended is still taken, which its watchers hear of first.</returns>
+    /// <returns>False while the name is still taken. Akka notifies watchers before it frees a stopped actor's name.</returns>
     private static bool TryStart(ActorSystem system, Props gateway)
     {
         try
@@ -164,7 +163,7 @@ public sealed class RemotingErrorTests
         }
     }
 
-    /// <summary>Serves each message as the test says.</summary>
+    /// <summary>A fake gateway that replies with the result of a delegate, unless the result is null.</summary>
     private sealed class Scripted : ReceiveActor
     {
         public Scripted(Func<object, IActorRef, ISessionMessage?> response) => ReceiveAny(message =>

@@ -9,7 +9,7 @@ namespace Milena.Client.Tests.Gateways;
 [Trait("Set", "Full")]
 public sealed class RemotingFailoverTests
 {
-    /// <remarks>The node is a process, because a node in this process would close its associations itself.</remarks>
+    /// <remarks>Uses a separate process, because an in-process node would close its Akka associations cleanly.</remarks>
     [Fact]
     public async Task A_request_under_way_to_a_killed_node_fails_at_once_and_clients_go_on_after_the_restart()
     {
@@ -22,7 +22,7 @@ public sealed class RemotingFailoverTests
         var topic = await client.Admin.CreateTopicAsync("orders", partitions: 1);
         Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
 
-        // Silence is never the reason here: what is noticed is the lost association.
+        // Rule out the silence timeout, so that only the lost Akka association can fail the request.
         await using var transport =
             new RemotingTransport(settings: GatewayInTest.LongTimeouts with { MaxSilence = endless });
         await using var connection =
@@ -40,16 +40,16 @@ public sealed class RemotingFailoverTests
                 },
             ],
         };
-        var underWay = connection.AskAsync<FetchResponse>(ApiKey.Fetch, fetch, endless, CancellationToken.None);
-        // Requests start in their order, so the node holds the fetch when this one has its response.
+        var inFlight = connection.AskAsync<FetchResponse>(ApiKey.Fetch, fetch, endless, CancellationToken.None);
+        // Requests start in order, so the metadata response proves that the node has received the fetch.
         using (await connection.AskAsync<MetadataResponse>(
             ApiKey.Metadata, new MetadataRequest(), Wait.Timeout, CancellationToken.None))
         {
-            Assert.False(underWay.IsCompleted);
+            Assert.False(inFlight.IsCompleted);
         }
 
         node.Kill();
-        await Assert.ThrowsAsync<IOException>(() => underWay.InTime());
+        await Assert.ThrowsAsync<IOException>(() => inFlight.InTime());
         Assert.True(connection.IsClosed);
 
         var next = client.SendAsync("orders", "key", 1).AsTask();
@@ -69,7 +69,7 @@ public sealed class RemotingFailoverTests
         await using var client = MilenaClient.Connect(broker.AkkaAddresses);
         Assert.Equal(0, (await client.SendAsync("orders", "key", 0)).Offset);
 
-        // The leader is killed when both followers could take over.
+        // Wait until both followers are in the ISR, then kill the leader.
         var partition = await Wait.WhenAsync(
             broker.NextChangeAsync,
             () => Task.FromResult(

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
-/// <summary>A host that is started by its test, with a client that looks on from outside.</summary>
+/// <summary>Base class for tests that start a host and inspect the cluster through a separate client.</summary>
 public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, IAsyncLifetime
 {
     protected NodeFixture Node => node;
@@ -13,7 +13,7 @@ public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, I
 
     protected MilenaClient Observer { get; } = MilenaClient.Connect(node.Address);
 
-    /// <summary>Ends what would wait for ever.</summary>
+    /// <summary>Cancelled at the test timeout, so that no wait hangs forever.</summary>
     protected CancellationToken Deadline { get; } = Wait.Token();
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -22,7 +22,7 @@ public abstract class HostTest(NodeFixture node) : IClassFixture<NodeFixture>, I
 
     protected async Task<IHost> StartAsync(Action<IServiceCollection> configure)
     {
-        // The defaults would watch the output folder for changed settings, and print each failure that a test provokes.
+        // The host defaults would watch the output folder for configuration changes, and log each expected failure.
         var builder = new HostApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         configure(builder.Services);
         var host = builder.Build();

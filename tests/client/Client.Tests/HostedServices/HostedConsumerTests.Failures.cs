@@ -14,7 +14,7 @@ public sealed partial class HostedConsumerTests
     public async Task Offsets_of_a_deleted_topic_are_not_committed_for_its_successor()
     {
         await SendAsync("reborn", 1);
-        // One record fills the partition, so the consumer does not fetch it while the handler works.
+        // One record fills the partition's buffer, so the consumer sends no fetch for it while the handler runs.
         var begun = CreateSignal();
         var paused = Quick with { MaxPartitionBytes = 1, MaxWait = TimeSpan.FromMilliseconds(1) };
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
@@ -93,6 +93,7 @@ public sealed partial class HostedConsumerTests
         }
 
         Assert.Equal([1L], await CommittedAsync("cut"));
+        // Offset 1 shows that the topic holds only one dead letter, that of the first record.
         Assert.Equal(1, (await Observer.SendAsync("cut-dead", "key", 0, Deadline)).Offset);
     }
 
@@ -103,21 +104,21 @@ public sealed partial class HostedConsumerTests
         await Observer.SendAsync("hungry", "key", 0, partition: 0, cancellation: Deadline);
         await Observer.SendAsync("hungry", "key", 1, partition: 1, cancellation: Deadline);
         var failing = CreateSignal();
-        var fed = CreateSignal();
+        var thirdPartitionHandled = CreateSignal();
         var backoff = TimeSpan.FromMilliseconds(1);
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddMilenaConsumer<string, int>(
             "hungry",
             group: "hungry",
             async (record, _, stopping) =>
             {
-                (record.Value == 2 ? fed : failing).TrySetResult();
+                (record.Value == 2 ? thirdPartitionHandled : failing).TrySetResult();
                 await Task.Delay(backoff * 50, stopping);
                 ArgumentOutOfRangeException.ThrowIfLessThan(record.Value, 2);
             },
             new() { RetryBackoff = backoff, RetryBackoffMax = backoff }));
         await failing.Task.WaitAsync(Deadline);
         await Observer.SendAsync("hungry", "key", 2, partition: 2, cancellation: Deadline);
-        await fed.Task.WaitAsync(Deadline);
+        await thirdPartitionHandled.Task.WaitAsync(Deadline);
         await host.StopAsync(Deadline);
     }
 
@@ -156,7 +157,7 @@ public sealed partial class HostedConsumerTests
         using var host = await StartWatchedAsync("held");
         await WaitForHealthAsync(host, HealthStatus.Healthy);
         await SendAsync("held-other", 1);
-        // This member reads once and then works, so it never joins again.
+        // This member polls only once, so it never rejoins and blocks the next rebalance.
         await using (var busy = Observer.CreateConsumer<string, int>(["held-other"], "held", Quick))
         {
             await busy.NextAsync(Deadline);
@@ -173,7 +174,7 @@ public sealed partial class HostedConsumerTests
     public async Task The_health_check_names_a_partition_that_cannot_be_fetched()
     {
         await SendAsync("pending", 1);
-        // The group responds for no partition whose offset is in an open transaction.
+        // The coordinator returns no committed offset for a partition while an open transaction has one pending.
         await using var other = MilenaClient.Connect(
             Address, new() { Producer = new() { TransactionalId = "pending" } });
         await using var reader = other.CreateConsumer<string, int>(
@@ -222,7 +223,7 @@ public sealed partial class HostedConsumerTests
     [Fact]
     public async Task A_consumer_that_stops_gives_up_its_commit_and_its_dead_letter_when_no_broker_responds()
     {
-        await using var mortal = await MilenaTestBroker.StartAsync(cancellation: Deadline);
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Deadline);
         var sent = CreateSignal();
         var killed = CreateSignal();
         var endless = TimeSpan.FromHours(1);
@@ -234,7 +235,7 @@ public sealed partial class HostedConsumerTests
         using var host = await StartAsync(services => services
             .Configure<HostOptions>(options => options.ShutdownTimeout = endless)
             .AddMilenaClient(
-                mortal.BootstrapServers,
+                broker.BootstrapServers,
                 options => options with { Logs = logs, CallTimeout = endless, RequestTimeout = endless })
             .AddMilenaConsumer<string, int>(
                 "orphan",
@@ -245,7 +246,7 @@ public sealed partial class HostedConsumerTests
                     // The first dead letter is written, and the second waits in the producer.
                     if (record.Value == 2)
                     {
-                        await mortal.KillAsync();
+                        await broker.KillAsync();
                     }
 
                     throw new InvalidOperationException("never");

@@ -38,12 +38,13 @@ public sealed partial class HostedConsumerTests
         await host.StopAsync(Deadline);
         // The second record and the first retry lie in different partitions, so either may come first.
         Assert.Equal([1, 1, 1, 2], attempts.Select(attempt => attempt.Record.Value).Order());
-        var ofFirst = attempts.Where(attempt => attempt.Record.Value == 1).ToList();
+        var firstRecordAttempts = attempts.Where(attempt => attempt.Record.Value == 1).ToList();
+        // On every attempt, the handler sees the record's original position, timestamp and headers.
         Assert.Single(
-            ofFirst.DistinctBy(
+            firstRecordAttempts.DistinctBy(
                 entry => (entry.Record.TopicPartition, entry.Record.Offset, entry.Record.Timestamp,
                     entry.Record.Headers.Count)));
-        Assert.InRange(ofFirst[2].At - ofFirst[1].At, delay - TimeSpan.FromMilliseconds(2), TimeSpan.MaxValue);
+        Assert.InRange(firstRecordAttempts[2].At - firstRecordAttempts[1].At, delay - TimeSpan.FromMilliseconds(2), TimeSpan.MaxValue);
         Assert.Equal(
             ("tiers", "0"), (GetHeaderText(letter, "dead-letter.topic"), GetHeaderText(letter, "dead-letter.offset")));
         Assert.Equal(
@@ -59,17 +60,17 @@ public sealed partial class HostedConsumerTests
             Consumer = Quick,
             RetryTopics = [new("waiting-retry", TimeSpan.FromHours(1))],
         };
-        var now = options with { RetryTopics = [new("waiting-retry", TimeSpan.Zero)] };
+        var immediateRetry = options with { RetryTopics = [new("waiting-retry", TimeSpan.Zero)] };
         await SendAsync("waiting", 1, 2);
         Assert.Equal(["1", "2"], await RunAsync("waiting", "waiters", options, committed: 2, failing: 1));
-        Assert.Equal(["1", "2"], await RunAsync("waiting", "strangers", now, committed: 3));
+        Assert.Equal(["1", "2"], await RunAsync("waiting", "strangers", immediateRetry, committed: 3));
 
-        // Not even a group that begins at the end, and has no offset in the retry topic, may skip the record.
+        // The record must be retried even if the group has no offset in the retry topic and uses OffsetReset.Latest.
         await Observer.Admin.DeleteGroupAsync("waiters", Deadline);
         Assert.Equal(
             ["1"],
             await RunAsync(
-                "waiting", "waiters", now with { Consumer = Quick with { OffsetReset = OffsetReset.Latest } }, 3));
+                "waiting", "waiters", immediateRetry with { Consumer = Quick with { OffsetReset = OffsetReset.Latest } }, 3));
     }
 
     [Fact]

@@ -39,7 +39,7 @@ public sealed partial class HostedConsumerTests
                     async () => (await Observer.Admin.DescribeGroupAsync(name, cancellation: stopping)).Members.Count
                         >= 2
                         || _events.Count != 1);
-                // The work that outlasts the interval. A slow machine only makes it longer.
+                // Simulate work that exceeds the poll interval. A slow machine only makes the delay longer.
                 await Task.Delay(interval * 4, stopping);
             }
         }

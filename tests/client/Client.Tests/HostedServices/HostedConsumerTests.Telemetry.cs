@@ -90,9 +90,9 @@ public sealed partial class HostedConsumerTests
     [Trait("Set", "Full")]
     public async Task The_log_and_the_health_check_tell_once_that_a_broker_is_away_and_that_it_is_back()
     {
-        await using var own = await MilenaTestBroker.StartAsync(cancellation: Deadline);
-        await own.KillAsync();
-        var address = own.BootstrapServers;
+        await using var broker = await MilenaTestBroker.StartAsync(cancellation: Deadline);
+        await broker.KillAsync();
+        var address = broker.BootstrapServers;
         var logs = new CapturedLogs();
         using var host = await StartAsync(
             services => services.AddMilenaClient(address, options => options with { Logs = logs })
@@ -102,11 +102,11 @@ public sealed partial class HostedConsumerTests
         foreach (var reason in new[] { $"No broker responds at {address}", $"does not respond at {address}" })
         {
             await WaitForHealthAsync(host, HealthStatus.Unhealthy, reason);
-            await own.RestartAsync(cancellation: Deadline);
+            await broker.RestartAsync(cancellation: Deadline);
             await WaitForHealthAsync(host, HealthStatus.Healthy);
             if (reason.StartsWith("No", StringComparison.Ordinal))
             {
-                await own.KillAsync();
+                await broker.KillAsync();
             }
         }
 
@@ -115,15 +115,15 @@ public sealed partial class HostedConsumerTests
             logs.Messages.Where(
                 message => message.EndsWith("goes on trying", StringComparison.Ordinal)
                     || message.Contains("responds, after"));
-        // A connection that a stall delays is an outage too, so there may be more of them. None is logged twice.
+        // Outage and recovery messages must alternate. There may be more than two outages, because a connection delayed
+        // by a slow machine also counts as one.
         Assert.Matches(
             "^No broker responds.*\nThe broker at.*(\nBroker .*\nThe broker at.*)+(\nBroker .*)?$",
             string.Join('\n', reported));
     }
 
     /// <summary>
-    /// Polls, as the users of a health check do. It has no signal, because some of its findings come from elapsed time
-    /// alone.
+    /// Polls the health check. There is no event to wait for, because some status changes depend only on elapsed time.
     /// </summary>
     private Task WaitForHealthAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
     {
@@ -168,7 +168,7 @@ public sealed partial class HostedConsumerTests
         }
     }
 
-    /// <summary>Keeps the measurements of one group.</summary>
+    /// <summary>Collects the metrics of one consumer group.</summary>
     private sealed class Meters : IDisposable
     {
         private readonly MeterListener _listener = new();
@@ -183,12 +183,12 @@ public sealed partial class HostedConsumerTests
                     listener.EnableMeasurementEvents(instrument);
                 }
             };
-            _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Keep(instrument, value, tags));
+            _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
             _listener.SetMeasurementEventCallback<double>(
-                (instrument, value, tags, _) => Keep(instrument, value, tags));
+                (instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
             _listener.Start();
 
-            void Keep(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+            void RecordMeasurement(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
             {
                 if (tags.ToArray().Any(tag => tag.Key == "messaging.consumer.group.name" && Equals(tag.Value, group)))
                 {

@@ -77,7 +77,7 @@ public sealed partial class HostedConsumerTests
         using var second = await StartAsync(services => AddMember(services.AddMilenaClient(Address)));
         await WhenAsync(
             async () => (await Observer.Admin.DescribeGroupAsync("gaps", cancellation: Deadline)).Members.Count == 2);
-        // The next heartbeat tells the first member of the rebalance. When it sends another one, it has the response.
+        // The next heartbeat response announces the rebalance. A second heartbeat proves that the response has arrived.
         var before = requests.Count;
         await requests.WhenAsync(all => all.Skip(before).Count(key => key == ApiKey.Heartbeat) >= 2);
         release.SetResult();
@@ -106,31 +106,31 @@ public sealed partial class HostedConsumerTests
         await Observer.Producer.FlushAsync(Deadline);
         var handled = new ConcurrentQueue<(string, long)>();
         var failed = new ConcurrentDictionary<int, bool>();
-        var busy = new HashSet<string>();
+        var activeOrderingKeys = new HashSet<string>();
         var values = new ConcurrentDictionary<int, bool>();
-        var allowed = count / 4;
+        var slowDownAfter = count / 4;
         var progress = new TestSignal();
-        string SequenceOf(ConsumedRecord<string, int> record) => byPartition ? $"{record.Partition}" : record.Key!;
+        string GetOrderingKey(ConsumedRecord<string, int> record) => byPartition ? $"{record.Partition}" : record.Key!;
         async Task HandleAsync(
             IReadOnlyList<ConsumedRecord<string, int>> records, IServiceProvider scope, CancellationToken stopping)
         {
-            var sequences = records.Select(SequenceOf).ToHashSet();
-            lock (busy)
+            var orderingKeys = records.Select(GetOrderingKey).ToHashSet();
+            lock (activeOrderingKeys)
             {
-                if (busy.Overlaps(sequences))
+                if (activeOrderingKeys.Overlaps(orderingKeys))
                 {
                     _events.Add("Two workers have one sequence.");
                 }
 
-                busy.UnionWith(sequences);
+                activeOrderingKeys.UnionWith(orderingKeys);
             }
 
-            // Slow down until the next change of the group, so that each change meets records in work.
-            await Task.Delay(values.Count > Volatile.Read(ref allowed) ? 20 : 0, CancellationToken.None);
+            // Slow down while the membership changes, so that each rebalance happens with records in flight.
+            await Task.Delay(values.Count > Volatile.Read(ref slowDownAfter) ? 20 : 0, CancellationToken.None);
             await Task.Yield();
-            lock (busy)
+            lock (activeOrderingKeys)
             {
-                busy.ExceptWith(sequences);
+                activeOrderingKeys.ExceptWith(orderingKeys);
             }
 
             if (records.Any(record => record.Value % 301 == 0 && failed.TryAdd(record.Value, true)))
@@ -140,7 +140,7 @@ public sealed partial class HostedConsumerTests
 
             foreach (var record in records)
             {
-                handled.Enqueue((SequenceOf(record), record.Offset));
+                handled.Enqueue((GetOrderingKey(record), record.Offset));
                 values[record.Value] = true;
             }
 
@@ -165,7 +165,7 @@ public sealed partial class HostedConsumerTests
                 member => member.Partitions.Count > 0)
                 == 2);
         await first.StopAsync(Deadline);
-        Volatile.Write(ref allowed, count);
+        Volatile.Write(ref slowDownAfter, count);
         await WhenCommittedAsync(name, count);
         await second.StopAsync(Deadline);
         Assert.Equal(count, values.Count);

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.HostedServices;
 
-/// <summary>Typical hosts, among them the guide's, each with what it must do.</summary>
+/// <summary>Runs typical hosts, including the examples from the hosting guide, and checks their results.</summary>
 [Trait("Set", "Full")]
 public sealed class HostingExampleTests(NodeFixture node) : HostTest(node)
 {

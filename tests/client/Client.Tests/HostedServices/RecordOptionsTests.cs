@@ -23,9 +23,9 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
 
         await Observer.Admin.AlterConfigAsync(
             ConfigResource.Group("sharers"), "share.auto.offset.reset", "earliest", Deadline);
-        await using var sharer = Observer.CreateShareConsumer<int, int>(["zeros"], "sharers");
+        await using var shareConsumer = Observer.CreateShareConsumer<int, int>(["zeros"], "sharers");
         Assert.Equal(
-            expected, await sharer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
+            expected, await shareConsumer.Take(3).Select(record => (record.HasKey, record.HasValue)).ToListAsync(Deadline));
 
         var handled = Channel.CreateUnbounded<(bool, bool)>();
         var middleware = new PresenceMiddleware();
@@ -50,7 +50,8 @@ public sealed class RecordOptionsTests(NodeFixture node) : HostTest(node)
 
         var tombstone = new ConsumedRecord<int, int>("t", 0, 0, default, 0, 0, []) { HasKey = false, HasValue = false };
         Assert.False((tombstone with { Offset = 1 }).HasValue);
-        var (_, _, _, _, key, value, _) = tombstone = tombstone with { Key = 4, Value = 5 };
+        tombstone = tombstone with { Key = 4, Value = 5 };
+        var (_, _, _, _, key, value, _) = tombstone;
         Assert.Equal((4, 5, true, true), (key, value, tombstone.HasKey, tombstone.HasValue));
     }
 

@@ -112,9 +112,9 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
             .Configure<MilenaOptions>(
                 "reports", options => options.Client = options.Client with { ClientId = "reporter" })
             .BuildServiceProvider();
-        var all = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
-        Assert.Equal(new ClientOptions { ClientId = "last" }, all.CurrentValue.Client);
-        Assert.Equal(("127.0.0.1:1", "reporter"), (all.Get("reports").Addresses, all.Get("reports").Client.ClientId));
+        var monitor = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
+        Assert.Equal(new ClientOptions { ClientId = "last" }, monitor.CurrentValue.Client);
+        Assert.Equal(("127.0.0.1:1", "reporter"), (monitor.Get("reports").Addresses, monitor.Get("reports").Client.ClientId));
         Assert.Equal(
             0,
             (await services.GetRequiredService<MilenaClient>().SendAsync("configured", "key", "value", Deadline))
@@ -131,11 +131,11 @@ public sealed class ServiceRegistrationTests(NodeFixture node) : HostTest(node)
             .AddMilenaClient(Address, options => options with { ClientId = "added", Producer = shared })
             .AddMilenaClient(Address, key: "other")
             .BuildServiceProvider();
-        var all = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
+        var monitor = services.GetRequiredService<IOptionsMonitor<MilenaOptions>>();
         Assert.Equal(
             ("added-changed", TimeSpan.FromSeconds(2)),
-            (all.CurrentValue.Client.ClientId, all.CurrentValue.Client.Producer.Linger));
-        Assert.Equal((new ClientOptions(), new ProducerOptions()), (all.Get("other").Client, shared));
+            (monitor.CurrentValue.Client.ClientId, monitor.CurrentValue.Client.Producer.Linger));
+        Assert.Equal((new ClientOptions(), new ProducerOptions()), (monitor.Get("other").Client, shared));
     }
 
     [Fact]

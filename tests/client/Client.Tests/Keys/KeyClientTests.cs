@@ -45,6 +45,9 @@ public sealed class KeyClientTests(NodeFixture node)
     {
         var topic = await CreateTopicAsync();
         var appended = new List<(long Expected, long Version)>();
+
+        // Writers 0 and 1 write unconditionally. Each append of the other writers must directly follow the version that
+        // it expected.
         await Task.WhenAll(Enumerable.Range(0, 18).Select(writer => Task.Run(async () =>
         {
             var done = 0;
@@ -96,9 +99,9 @@ public sealed class KeyClientTests(NodeFixture node)
                 }
             },
         };
-        await using var losing = MilenaClient.Connect(transport, node.Address);
+        await using var lossyClient = MilenaClient.Connect(transport, node.Address);
 
-        Assert.Equal(0, await losing.Keys.AppendAsync(topic, "alice", expected, "own"));
+        Assert.Equal(0, await lossyClient.Keys.AppendAsync(topic, "alice", expected, "own"));
 
         Assert.Equal(["own", "other"], await ReadValuesAsync(topic, "alice"));
     }
@@ -122,7 +125,7 @@ public sealed class KeyClientTests(NodeFixture node)
     {
         var topic = await CreateTopicAsync();
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = topic });
-        await using var impatient = node.Broker.CreateClient(new ClientOptions { CallTimeout = TimeSpan.Zero });
+        await using var clientWithoutRetries = node.Broker.CreateClient(new ClientOptions { CallTimeout = TimeSpan.Zero });
         var version = await Keys.AppendAsync(topic, "alice", KeyVersion.None, "first");
         foreach (var commits in new[] { false, true })
         {
@@ -133,9 +136,9 @@ public sealed class KeyClientTests(NodeFixture node)
             Assert.Equal(version, (await Keys.ReadLatestAsync<string, string>(topic, "alice")).Version);
             var other = await Keys.AppendAsync(topic, "bob", KeyVersion.Any, "free");
             Assert.Equal(other, (await Keys.ReadLatestAsync<string, string>(topic, "bob")).Version);
-            var held = await Assert.ThrowsAsync<ClientException>(
-                () => impatient.Keys.AppendAsync(topic, "alice", version, "early"));
-            Assert.Equal(ErrorCode.ConcurrentTransactions, held.Code);
+            var error = await Assert.ThrowsAsync<ClientException>(
+                () => clientWithoutRetries.Keys.AppendAsync(topic, "alice", version, "early"));
+            Assert.Equal(ErrorCode.ConcurrentTransactions, error.Code);
 
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
             version = await Keys.AppendAsync(topic, "alice", commits ? pending.Offset : version, "next");
@@ -164,26 +167,26 @@ public sealed class KeyClientTests(NodeFixture node)
     {
         var topic = await CreateTopicAsync(partitions: 3, ("compression.type", "zstd"));
         var key = new string('k', KeyIndexes.MaxKeyBytes);
-        KeyRecord<string>[] Many(int count) =>
+        KeyRecord<string>[] CreateRecords(int count) =>
             [.. Enumerable.Range(0, count).Select(index => new KeyRecord<string>($"{index}"))];
         var large = new string('v', 1_000_000);
 
-        await Keys.AppendRecordsAsync(topic, "", KeyVersion.None, Many(KeyIndexes.MaxRecordsPerAppend));
+        await Keys.AppendRecordsAsync(topic, "", KeyVersion.None, CreateRecords(KeyIndexes.MaxRecordsPerAppend));
         for (var i = 0; i < 4; i++)
         {
             await Keys.AppendAsync(topic, key, KeyVersion.Any, large);
         }
 
         Assert.Equal(
-            Many(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value), await ReadValuesAsync(topic, ""));
+            CreateRecords(KeyIndexes.MaxRecordsPerAppend).Select(record => record.Value), await ReadValuesAsync(topic, ""));
         Assert.Equal([large, large, large, large], await ReadValuesAsync(topic, key));
         await AssertFailsAsync("4096", Keys.AppendAsync(topic, key + "k", KeyVersion.Any, "v"));
         await AssertFailsAsync("4096", Keys.ReadLatestAsync<string, string>(topic, key + "k"));
         await AssertFailsAsync("4096", Client.SendAsync(topic, key + "k", "v").AsTask());
         await AssertFailsAsync(
-            "10000", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, Many(KeyIndexes.MaxRecordsPerAppend + 1)));
+            "10000", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, CreateRecords(KeyIndexes.MaxRecordsPerAppend + 1)));
         await AssertFailsAsync(
-            "128", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, Many(1), appendId: new string('i', 129)));
+            "128", Keys.AppendRecordsAsync(topic, "a", KeyVersion.Any, CreateRecords(1), appendId: new string('i', 129)));
         await AssertFailsAsync("1048576", Keys.AppendAsync(topic, "a", KeyVersion.Any, large + large));
     }
 
@@ -192,10 +195,10 @@ public sealed class KeyClientTests(NodeFixture node)
     {
         var indexed = await CreateTopicAsync(partitions: 2);
         var plain = await CreateTopicAsync(partitions: 2, (KeyIndexes.Setting, "false"));
-        var elsewhere = 1 - Murmur2Hash.PartitionOf("alice"u8, 2);
+        var wrongPartition = 1 - Murmur2Hash.PartitionOf("alice"u8, 2);
 
         await AssertFailsAsync(
-            "murmur2_random", Client.SendAsync(indexed, "alice", "v", partition: elsewhere).AsTask());
+            "murmur2_random", Client.SendAsync(indexed, "alice", "v", partition: wrongPartition).AsTask());
         await AssertFailsAsync("keys would move", Client.Admin.CreatePartitionsAsync(indexed, 3));
         await AssertFailsAsync(
             "when it is created",
@@ -234,10 +237,10 @@ public sealed class KeyClientTests(NodeFixture node)
         Assert.Equal(200_000, await Keys.AppendAsync(topic, "7", 150_007, "next"));
     }
 
-    private static async Task AssertFailsAsync(string part, Task call)
+    private static async Task AssertFailsAsync(string expectedMessagePart, Task call)
     {
         var error = await Assert.ThrowsAnyAsync<ClientException>(() => call.InTime());
-        Assert.Contains(part, error.Message, StringComparison.Ordinal);
+        Assert.Contains(expectedMessagePart, error.Message, StringComparison.Ordinal);
     }
 
     private async Task<List<string?>> ReadValuesAsync(string topic, string key, long from = 0) =>

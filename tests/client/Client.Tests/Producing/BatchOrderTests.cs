@@ -2,7 +2,7 @@ using Milena.Model;
 
 namespace Milena.Client.Tests.Producing;
 
-/// <summary>Which batch of a partition may leave when, without a network.</summary>
+/// <summary>Unit tests of when, and in which order, a partition's queue releases batches for sending.</summary>
 public sealed class BatchOrderTests
 {
     private static readonly ProducerOptions Options = new() { BatchBytes = 1 };
@@ -12,7 +12,8 @@ public sealed class BatchOrderTests
     [Fact]
     public void Until_a_broker_has_taken_a_batch_no_second_one_leaves()
     {
-        // It takes any first sequence, and would write the second batch without the first.
+        // A broker accepts any first sequence from a new producer. If the first batch were lost, the broker would still
+        // write the second one.
         Begin(batches: 3);
         var first = Take()!;
         Assert.Null(Take());
@@ -26,10 +27,10 @@ public sealed class BatchOrderTests
     {
         Begin(batches: 10);
         _queue.RemoveCompleted(Take()!, isWritten: true);
-        var underWay = Enumerable.Range(0, Options.MaxInFlight).Select(_ => Take()!).ToList();
-        underWay[1..].ForEach(batch => _queue.RemoveCompleted(batch, isWritten: true));
+        var inFlight = Enumerable.Range(0, Options.MaxInFlight).Select(_ => Take()!).ToList();
+        inFlight[1..].ForEach(batch => _queue.RemoveCompleted(batch, isWritten: true));
         Assert.Null(Take());
-        _queue.RemoveCompleted(underWay[0], isWritten: true);
+        _queue.RemoveCompleted(inFlight[0], isWritten: true);
         Assert.NotNull(Take());
     }
 
@@ -38,13 +39,13 @@ public sealed class BatchOrderTests
     {
         Begin(batches: 3);
         _queue.RemoveCompleted(Take()!, isWritten: true);
-        var last = Take()!;
-        var first = Take()!;
-        last.BaseSequence = int.MaxValue;
-        first.BaseSequence = 0;
-        _queue.QueueRetry(first, TimeSpan.Zero);
-        _queue.QueueRetry(last, TimeSpan.Zero);
-        Assert.Same(last, Take());
+        var beforeWrap = Take()!;
+        var afterWrap = Take()!;
+        beforeWrap.BaseSequence = int.MaxValue;
+        afterWrap.BaseSequence = 0;
+        _queue.QueueRetry(afterWrap, TimeSpan.Zero);
+        _queue.QueueRetry(beforeWrap, TimeSpan.Zero);
+        Assert.Same(beforeWrap, Take());
     }
 
     [Fact]

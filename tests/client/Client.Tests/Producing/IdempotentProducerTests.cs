@@ -19,19 +19,18 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
     {
         const int count = 600;
         const int partitions = 3;
-        // One for the sender and one for the brokers, which are called one at a time: both at once would break a
-        // Random.
+        // Random is not thread-safe, so the sender and the brokers each get one. The brokers are called under a lock.
         var random = new Random(seed);
-        var failure = new Random(-seed - 1);
+        var faultRandom = new Random(-seed - 1);
         output.WriteLine($"seed {seed}");
         var brokers = new ModelBrokers(partitions);
         brokers.Network = _ =>
-            failure.Next(20) switch { 0 => Fate.LostRequest, 1 => Fate.LostResponse, _ => Fate.Responded };
+            faultRandom.Next(20) switch { 0 => Fate.LostRequest, 1 => Fate.LostResponse, _ => Fate.Responded };
         brokers.Error = (numbers, bytes) =>
         {
-            if (failure.Next(40) == 0)
+            if (faultRandom.Next(40) == 0)
             {
-                brokers.MoveLeader(failure.Next(partitions));
+                brokers.MoveLeader(faultRandom.Next(partitions));
             }
 
             if (bytes > 700)
@@ -41,8 +40,8 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
 
             return numbers.Any(IsRejected) ? ErrorCode.InvalidRecord : ErrorCode.None;
         };
-        var areNamed = seed % 2 == 0;
-        brokers.Names = number => areNamed && IsRejected(number);
+        var reportsRecordErrors = seed % 2 == 0;
+        brokers.Names = number => reportsRecordErrors && IsRejected(number);
         brokers.Latency = async () =>
         {
             for (var turns = Random.Shared.Next(50); turns > 0; turns--)
@@ -74,7 +73,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
                     entry.Sending.IsCompletedSuccessfully
                         || entry.Sending.Exception?.InnerException
                             is ClientException { Code: ErrorCode.InvalidRecord }));
-        if (areNamed)
+        if (reportsRecordErrors)
         {
             Assert.All(sent, entry => Assert.Equal(IsRejected(entry.Number), entry.Sending.IsFaulted));
             Assert.All(
@@ -124,7 +123,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         var random = new Random(seed);
         output.WriteLine($"seed {seed}");
         var brokers = new ModelBrokers(partitions: 1);
-        // Without sequences, a lost response means a record that is written twice.
+        // Lose only requests: without idempotence, a lost response would cause a duplicate.
         brokers.Network = _ => random.Next(4) == 0 ? Fate.LostRequest : Fate.Responded;
         brokers.Error = (_, bytes) => bytes > 300 ? ErrorCode.MessageTooLarge : ErrorCode.None;
         await using var client = Connect(
@@ -171,6 +170,7 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         var isLost = new TaskCompletionSource();
         var isRejected = false;
         brokers.Error = (numbers, _) => numbers.Contains(2) ? ErrorCode.InvalidRecord : ErrorCode.None;
+        // Record 1 is written but its response is lost. Its retries are lost too, until record 2 has been rejected.
         brokers.Network = numbers =>
         {
             if (!numbers.Contains(1) || Volatile.Read(ref isRejected))
@@ -195,14 +195,18 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
     {
         var time = new TestClock();
         var brokers = new ModelBrokers(partitions: 1);
-        var isCut = false;
+        var isNetworkDown = false;
         var written = new TaskCompletionSource();
         var lost = new TaskCompletionSource();
         brokers.Network = numbers =>
         {
-            if (!Volatile.Read(ref isCut))
+            if (!Volatile.Read(ref isNetworkDown))
             {
-                _ = numbers.Contains(1) && written.TrySetResult();
+                if (numbers.Contains(1))
+                {
+                    written.TrySetResult();
+                }
+
                 return Fate.Responded;
             }
 
@@ -213,20 +217,24 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
             new ProducerOptions { Linger = TimeSpan.Zero, BatchBytes = 1, DeliveryTimeout = TimeSpan.FromMinutes(4) },
             time);
         await SendAsync(client, 0, partition: 0);
+
+        // Records 1 and 2 are written two minutes apart, and neither is acknowledged.
         var never = new TaskCompletionSource();
         brokers.Latency = () => never.Task;
         var first = SendAsync(client, 1, partition: 0);
         await written.Task.WaitAsync(_deadline);
         time.Advance(TimeSpan.FromMinutes(2));
-        Volatile.Write(ref isCut, true);
+        Volatile.Write(ref isNetworkDown, true);
         var second = SendAsync(client, 2, partition: 0);
         await lost.Task.WaitAsync(_deadline);
+
+        // Record 1 reaches its delivery timeout. Record 2 is retried once the network is back.
         time.Advance(TimeSpan.FromMinutes(2));
         Assert.Equal(
             ErrorCode.RequestTimedOut,
             (await Assert.ThrowsAsync<ClientException>(() => first.WaitAsync(_deadline))).Code);
         brokers.Latency = () => Task.CompletedTask;
-        Volatile.Write(ref isCut, false);
+        Volatile.Write(ref isNetworkDown, false);
         Assert.Equal(2, (await second.WaitAsync(_deadline)).Offset);
         Assert.Equal([0, 1, 2], brokers.Written(0));
     }

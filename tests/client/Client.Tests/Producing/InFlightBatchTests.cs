@@ -11,7 +11,7 @@ public sealed class InFlightBatchTests
     public InFlightBatchTests() => _queue.BeginSequences((1, 0));
 
     /// <summary>
-    /// A broker knows the last five batches of a producer. One that it had forgotten would be written a second time.
+    /// A broker deduplicates only the last five batches of a producer. The retry of an older batch would be written twice.
     /// </summary>
     [Fact]
     public void No_new_batch_leaves_while_one_without_a_response_might_be_forgotten()
@@ -31,7 +31,7 @@ public sealed class InFlightBatchTests
         Assert.NotNull(_queue.TakeDue(hurry: true, out _));
     }
 
-    /// <summary>Adds a record, and takes its batch if that may leave.</summary>
+    /// <summary>Appends a record and returns the next batch to send, or null if none may be sent yet.</summary>
     private ProducerBatch? AppendAndTakeBatch()
     {
         _queue.Append(

@@ -5,25 +5,25 @@ using Milena.Wire;
 
 namespace Milena.Client.Tests.Producing;
 
-/// <summary>What becomes of a produce request on its way.</summary>
+/// <summary>What the simulated network does with a produce request.</summary>
 internal enum Fate
 {
     Responded,
 
-    /// <summary>The connection breaks before the broker has read it.</summary>
+    /// <summary>The connection breaks before the broker reads the request.</summary>
     LostRequest,
 
-    /// <summary>The connection breaks after the broker has done what it was asked for.</summary>
+    /// <summary>The connection breaks after the broker has handled the request.</summary>
     LostResponse,
 }
 
 /// <summary>
-/// Two brokers that share one topic, and check producer ids and sequences as Kafka 4 does. No sockets: a test says what
-/// the network loses.
+/// An in-memory model of two brokers with one topic, which checks producer ids and sequences as Kafka 4 does. Record
+/// values are integers. Tests inject faults through the delegate properties.
 /// </summary>
 /// <remarks>
-/// As in Kafka, a partition takes any first sequence of a producer that it does not know, and recognises the last five
-/// batches of one that it does.
+/// As in Kafka, a partition accepts any first sequence from an unknown producer, and deduplicates the last five batches
+/// of a known producer.
 /// </remarks>
 internal sealed class ModelBrokers(int partitions) : ITransport
 {
@@ -36,17 +36,17 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         [.. Enumerable.Range(0, partitions).Select(index => new Partition { Leader = 1 + (index % 2) })];
     private long _producerIds;
 
-    /// <summary>Says what the network does with a request, which has the numbers of all its records.</summary>
+    /// <summary>Given the record values of a produce request, decides whether the request or response is lost.</summary>
     public Func<IReadOnlyList<int>, Fate> Network { get; set; } = _ => Fate.Responded;
 
-    /// <summary>Chooses the error for a batch, given its numbers and its size.</summary>
+    /// <summary>Chooses the error for a batch, given its record values and its size in bytes.</summary>
     public Func<IReadOnlyList<int>, int, ErrorCode> Error { get; set; } = (_, _) => ErrorCode.None;
 
-    /// <summary>Says what a broker responds for a batch that it has just written.</summary>
+    /// <summary>Chooses the error code in the response for a batch that has just been written.</summary>
     public Func<ErrorCode> AfterAppend { get; set; } = () => ErrorCode.None;
 
     /// <summary>
-    /// Says which numbers a broker names when it refuses their batch with <see cref="ErrorCode.InvalidRecord"/>.
+    /// Selects the values that get a record error when their batch fails with <see cref="ErrorCode.InvalidRecord"/>.
     /// </summary>
     public Func<int, bool> Names { get; set; } = _ => false;
 
@@ -55,13 +55,13 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     /// </summary>
     public Func<IRequestMessage, IResponseMessage?> Other { get; set; } = _ => null;
 
-    /// <summary>Delays the response to any other request, unless the client cancels the request.</summary>
+    /// <summary>Delays the response to a non-produce request, unless the client cancels the request.</summary>
     public Func<IRequestMessage, Task> Pause { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>Delays the response to a produce request.</summary>
     public Func<Task> Latency { get; set; } = () => Task.CompletedTask;
 
-    /// <summary>A connection takes as long as this to open.</summary>
+    /// <summary>Delays the opening of a connection.</summary>
     public Func<Task> Greeting { get; set; } = () => Task.CompletedTask;
 
     public bool RespondsInOrder => true;
@@ -75,7 +75,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         public Dictionary<long, List<(int First, int Next, long Offset)>> Producers { get; } = [];
     }
 
-    /// <summary>The numbers that were written, in their order.</summary>
+    /// <summary>Returns the values in the partition's log, in order.</summary>
     public IReadOnlyList<int> Written(int partition)
     {
         lock (_lock)
@@ -84,7 +84,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         }
     }
 
-    /// <summary>Has the other broker lead a partition.</summary>
+    /// <summary>Moves the partition's leadership from broker 1 to broker 2, or back.</summary>
     public void MoveLeader(int partition)
     {
         lock (_lock)
@@ -165,16 +165,16 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         if (header.HasProducerId)
         {
             var next = RecordBatchHeader.AddSequence(header.BaseSequence, numbers.Count);
-            if (partition.Producers.TryGetValue(header.ProducerId, out var known))
+            if (partition.Producers.TryGetValue(header.ProducerId, out var recentBatches))
             {
-                var at = known.FindIndex(entry => (entry.First, entry.Next) == (header.BaseSequence, next));
-                if (at >= 0)
+                var duplicateIndex = recentBatches.FindIndex(entry => (entry.First, entry.Next) == (header.BaseSequence, next));
+                if (duplicateIndex >= 0)
                 {
-                    response.BaseOffset = known[at].Offset;
+                    response.BaseOffset = recentBatches[duplicateIndex].Offset;
                     return response;
                 }
 
-                if (known[^1].Next != header.BaseSequence)
+                if (recentBatches[^1].Next != header.BaseSequence)
                 {
                     response.ErrorCode = ErrorCode.OutOfOrderSequenceNumber;
                     return response;
@@ -182,12 +182,12 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             }
             else
             {
-                known = [];
-                partition.Producers.Add(header.ProducerId, known);
+                recentBatches = [];
+                partition.Producers.Add(header.ProducerId, recentBatches);
             }
 
-            known.Add((header.BaseSequence, next, partition.Log.Count));
-            known.RemoveRange(0, Math.Max(0, known.Count - Remembered));
+            recentBatches.Add((header.BaseSequence, next, partition.Log.Count));
+            recentBatches.RemoveRange(0, Math.Max(0, recentBatches.Count - Remembered));
         }
 
         response.BaseOffset = partition.Log.Count;
@@ -220,7 +220,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
-            // What the broker does, it does in the order of the calls.
+            // Handle the request before any delay, so that the broker sees requests in the order of the calls.
             var response = HandleRequest(request);
             if (request is ProduceRequest)
             {

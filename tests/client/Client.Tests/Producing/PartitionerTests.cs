@@ -83,7 +83,7 @@ public sealed class PartitionerTests(NodeFixture node) : IClassFixture<NodeFixtu
         var positions = await Task.WhenAll(
             Enumerable.Range(0, 4000).Select(_ => client.SendAsync("unkeyed", (byte[]?)null, new byte[100]).AsTask()));
         Assert.Equal([0, 1, 2, 3], positions.Select(position => position.Partition).Distinct().Order());
-        // In the order of the calls, the partition changes only where a batch is full.
+        // The partition changes only when a batch is full. Allow twice the number of batches, at 124 bytes per record.
         var changes = positions.Zip(positions.Skip(1)).Count(pair => pair.First.Partition != pair.Second.Partition);
         Assert.InRange(changes, 4, 4000 * 124 / 10_000 * 2);
     }

@@ -118,7 +118,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
         await using var connection =
             await transport.ConnectAsync("127.0.0.1", node.Port, null, Wait.Timeout, _deadline);
         transport.Stall();
-        // More than the system takes on the way.
+        // The request is larger than the socket buffers, so that writing it blocks.
         var request = new ProduceRequest
         {
             Acks = -1,
@@ -155,7 +155,7 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
             }
             catch (ClientException e) when (e.IsRetriable)
             {
-                // The short times are for the stalled connection; a slow node may need another attempt.
+                // The timeouts are short for the stall below, so this warm-up may need a retry on a slow node.
                 _deadline.ThrowIfCancellationRequested();
             }
         }
@@ -178,8 +178,8 @@ public sealed class ProducerFailureTests(NodeFixture node) : IClassFixture<NodeF
         var failure =
             await Assert.ThrowsAsync<ClientException>(async () => await client.SendAsync(_topic, "key", "value"));
         Assert.Equal(ErrorCode.NetworkException, failure.Code);
-        // A record's time may be over before its first attempt, and then its error names no address. This call always
-        // makes one attempt.
+        // A send may time out before its first connection attempt, and then its error has no address.
+        // CountPartitionsAsync always makes at least one attempt.
         failure = await Assert.ThrowsAsync<ClientException>(
             async () => await client.Producer.CountPartitionsAsync(_topic));
         Assert.Contains($"127.0.0.1:{port}", failure.Message, StringComparison.Ordinal);

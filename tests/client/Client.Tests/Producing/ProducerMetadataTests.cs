@@ -9,14 +9,14 @@ public sealed class ProducerMetadataTests(NodeFixture node) : IClassFixture<Node
     [Fact]
     public async Task A_new_topic_is_asked_for_without_those_that_are_known()
     {
-        var asked = new ConcurrentQueue<string>();
+        var requestedTopics = new ConcurrentQueue<string>();
         var transport = new WatchedTransport
         {
             Asking = (_, request) =>
             {
                 if (request is MetadataRequest { Topics: { } topics })
                 {
-                    asked.Enqueue(string.Join('+', topics.Select(topic => topic.Name)));
+                    requestedTopics.Enqueue(string.Join('+', topics.Select(topic => topic.Name)));
                 }
             },
         };
@@ -28,7 +28,7 @@ public sealed class ProducerMetadataTests(NodeFixture node) : IClassFixture<Node
 
         Assert.All(
             ["one", "two", "three"],
-            topic => Assert.Equal(topic, asked.First(names => names.Contains(topic, StringComparison.Ordinal))));
+            topic => Assert.Equal(topic, requestedTopics.First(names => names.Contains(topic, StringComparison.Ordinal))));
         var positions = await Task.WhenAll(
             new[] { "one", "two", "three" }.Select(topic => client.SendAsync(topic, "key", 2).AsTask()));
         Assert.All(positions, position => Assert.Equal(1, position.Offset));

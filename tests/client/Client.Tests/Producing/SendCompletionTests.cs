@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Producing;
 
-/// <summary>No call waits for ever, whatever keeps its record from being sent.</summary>
+/// <summary>A send must complete or fail, and never hang, whatever prevents its record from being sent.</summary>
 public sealed class SendCompletionTests
 {
     private readonly CancellationToken _deadline = Wait.Token();
@@ -18,10 +18,10 @@ public sealed class SendCompletionTests
             new ProducerOptions { Compression = CompressionCodec.Gzip, CompressionLevel = 99, BatchBytes = 1 });
         var sending = Enumerable.Range(0, 3).Select(number => SendAsync(client.Producer, number)).ToList();
         Assert.All(
-            await Task.WhenAll(sending.Select(Record)), code => Assert.Equal(ErrorCode.UnknownServerError, code));
+            await Task.WhenAll(sending.Select(GetErrorCodeAsync)), code => Assert.Equal(ErrorCode.UnknownServerError, code));
 
-        static async Task<ErrorCode> Record(Task<RecordPosition> one) =>
-            (await Assert.ThrowsAsync<ClientException>(() => one)).Code;
+        static async Task<ErrorCode> GetErrorCodeAsync(Task<RecordPosition> send) =>
+            (await Assert.ThrowsAsync<ClientException>(() => send)).Code;
     }
 
     [Fact]
@@ -90,8 +90,8 @@ public sealed class SendCompletionTests
     public async Task Calls_for_a_topic_that_does_not_exist_wait_side_by_side()
     {
         var time = new SteppedClock();
-        var asked = 0;
-        var called = new TaskCompletionSource();
+        var metadataRequests = 0;
+        var allSendsStarted = new TaskCompletionSource();
         _brokers.Other = request =>
         {
             if (request is not MetadataRequest)
@@ -99,8 +99,8 @@ public sealed class SendCompletionTests
                 return null;
             }
 
-            // Each call asks on a thread of its own.
-            Interlocked.Increment(ref asked);
+            // Requests can come from different threads.
+            Interlocked.Increment(ref metadataRequests);
             time.Advance(TimeSpan.FromSeconds(1));
             return new MetadataResponse
             {
@@ -108,21 +108,21 @@ public sealed class SendCompletionTests
                 Topics = [new() { Name = "none", ErrorCode = ErrorCode.UnknownTopicOrPartition }]
             };
         };
-        // The clock goes on when all have begun.
-        _brokers.Greeting = () => called.Task;
+        // Hold the connection, so that the clock advances only after all sends have started.
+        _brokers.Greeting = () => allSendsStarted.Task;
         await using var client = Connect(new ProducerOptions(), time);
         var sending = Enumerable.Range(0, 10)
             .Select(number => client.SendAsync("none", "key", number, _deadline).AsTask())
             .ToList();
-        called.SetResult();
+        allSendsStarted.SetResult();
         foreach (var task in sending)
         {
             Assert.Equal(
                 ErrorCode.UnknownTopicOrPartition, (await Assert.ThrowsAsync<ClientException>(() => task)).Code);
         }
 
-        // One after the other they would ask a hundred times.
-        Assert.InRange(asked, 1, 20);
+        // Ten sequential timeouts of 10 seconds would take 100 requests.
+        Assert.InRange(metadataRequests, 1, 20);
     }
 
     [Fact]
@@ -133,9 +133,9 @@ public sealed class SendCompletionTests
         queue.Append(new OutgoingRecord([], false, [1], true, null, null, 0, isPosted: true), out _, out _);
         Assert.Empty(queue.TakeWaiting(onlyExpired: true));
         time.Advance(TimeSpan.FromHours(1));
-        var late = Assert.Single(queue.TakeWaiting(onlyExpired: true));
-        Assert.Same(late, Assert.Single(queue.GetIncompleteBatches()));
-        queue.RemoveCompleted(late, isWritten: false);
+        var expired = Assert.Single(queue.TakeWaiting(onlyExpired: true));
+        Assert.Same(expired, Assert.Single(queue.GetIncompleteBatches()));
+        queue.RemoveCompleted(expired, isWritten: false);
         Assert.Empty(queue.GetIncompleteBatches());
     }
 

@@ -51,7 +51,11 @@ public sealed class SenderLoopTests
         _brokers.AfterAppend = () => code;
         _brokers.Other = request =>
         {
-            _ = request is MetadataRequest && _brokers.Written(0).Count > 0 && lookedUp.TrySetResult();
+            if (request is MetadataRequest && _brokers.Written(0).Count > 0)
+            {
+                lookedUp.TrySetResult();
+            }
+
             return null;
         };
         await using var client = MilenaClient.Connect(_brokers, "model:1", new ClientOptions());
@@ -72,7 +76,7 @@ public sealed class SenderLoopTests
         await SendAsync(client);
 
         Assert.Contains(logs.Messages, message => message.StartsWith("Sending has failed", StringComparison.Ordinal));
-        // Not with 'using': without a sender it would wait for ever.
+        // Not 'await using': if the sender loop had died, disposal would hang instead of letting the test fail.
         await client.DisposeAsync();
 
         static void FailOnWaiting(string message)

@@ -5,7 +5,7 @@ using Milena.Wire;
 namespace Milena.Client.Tests.Producing;
 
 /// <summary>
-/// Connections over TCP through a relay that can stop reading requests, as a broker does whose process stands still.
+/// Connects through a TCP relay that can stop reading requests, to simulate a frozen broker process.
 /// </summary>
 internal sealed class StallingTransport : ITransport
 {
@@ -15,7 +15,7 @@ internal sealed class StallingTransport : ITransport
 
     public bool RespondsInOrder => true;
 
-    /// <summary>No later request reaches the broker, also on new connections.</summary>
+    /// <summary>Stops forwarding requests, on existing and on new connections.</summary>
     public void Stall() => _isStalled = true;
 
     public async Task<IBrokerConnection> ConnectAsync(
@@ -35,7 +35,7 @@ internal sealed class StallingTransport : ITransport
         return _transport.DisposeAsync();
     }
 
-    /// <remarks>Any error closes both sockets, which is how the client learns of it.</remarks>
+    /// <remarks>Any error closes both sockets, so the client sees a lost connection.</remarks>
     private async Task RelayAsync(Task<TcpClient> accepting, string host, int port)
     {
         using var client = await accepting;

@@ -4,14 +4,14 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Producing;
 
-/// <summary>What is sent while a transaction ends belongs to it, or is not written.</summary>
+/// <summary>A record that is sent while a transaction ends is either part of that transaction or not written.</summary>
 public sealed class TransactionEndTests
 {
     private readonly CancellationToken _deadline = Wait.Token();
     private readonly ModelBrokers _brokers = new(partitions: 2);
     private long _producerIds;
 
-    /// <summary>Called before the coordinator hears of the end of a transaction.</summary>
+    /// <summary>Called when an EndTxn request arrives, before the fake coordinator responds.</summary>
     private Action _ending = () => { };
 
     public TransactionEndTests() => _brokers.Other = Respond;
@@ -74,7 +74,7 @@ public sealed class TransactionEndTests
         await next.CommitAsync(_deadline);
     }
 
-    /// <remarks>Their time to be delivered is longer than the test has.</remarks>
+    /// <remarks>The delivery timeout exceeds the test timeout, so only the abort can fail the records.</remarks>
     [Fact]
     public async Task An_aborted_transaction_does_not_wait_for_records_that_found_no_space()
     {
@@ -88,7 +88,7 @@ public sealed class TransactionEndTests
                 DeliveryTimeout = TimeSpan.FromHours(1),
             });
         var transaction = await producer.BeginTransactionAsync(_deadline);
-        // The topic gets known with the first one, which fills the buffer.
+        // The first record loads the topic's metadata and fills the buffer.
         await PostAsync(producer, 1);
         Task[] waiting = [PostAsync(producer, 2), PostAsync(producer, 3)];
         await transaction.AbortAsync(_deadline);
@@ -102,7 +102,7 @@ public sealed class TransactionEndTests
     }
 
     /// <remarks>
-    /// Otherwise the coordinator would take both for one transaction, and commit the abandoned records.
+    /// Otherwise the coordinator would treat the two transactions as one, and commit the abandoned records.
     /// </remarks>
     [Fact]
     public async Task A_transaction_whose_abort_failed_is_ended_before_the_next_one_begins()

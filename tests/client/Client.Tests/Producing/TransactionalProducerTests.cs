@@ -34,6 +34,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
                 await SendAsync(producer, "bills", partition, (10 * round) + partition);
             }
 
+            // Commit, abort, or let the disposal abort, in turn.
             if (round % 3 == 0)
             {
                 await transaction.CommitAsync(Deadline);
@@ -75,7 +76,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         CreateTopic("strict", 1, ("cleanup.policy", "compact"));
         await using var producer = Client.CreateProducer(new ProducerOptions { TransactionalId = "strict" });
         var transaction = await producer.BeginTransactionAsync(Deadline);
-        // A compacted topic takes no record without a key.
+        // A compacted topic rejects records without a key.
         await Assert.ThrowsAsync<ClientException>(() => SendAsync(producer, "strict", 0, 1));
         Assert.Equal(
             ErrorCode.TransactionAbortable,
@@ -110,7 +111,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
                     seen += batch.Count;
                 }
 
-                // The third one of each consumer is aborted, and the next consumer reads its records again.
+                // Each consumer's third transaction is aborted on disposal, and the next consumer rereads its input.
             }
         }
 
@@ -128,7 +129,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
         await using var consumer = Client.CreateConsumer<string, int>(["again"], "again", Committed);
         await using var transaction = await producer.BeginTransactionAsync(Deadline);
         await ReadAsync(consumer, 10);
-        // A consumer that does not fetch does not notice.
+        // Pause fetching, so that the consumer does not notice that the topic is recreated.
         consumer.Pause(partition);
         await Client.Admin.DeleteTopicAsync("again", Deadline);
         CreateTopic("again", 1);
@@ -175,7 +176,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
             var reading = second.NextAsync(Deadline).AsTask();
             Assert.Empty(await ReadToAsync(first, () => first.Assignment.Count < 2, "the revocation"));
 
-            // The second one reads these records too.
+            // The second consumer rereads the moved partition from its start.
             Assert.Contains((await reading).Value, new[] { 0, 10 });
             await Assert.ThrowsAsync<CommitFailedException>(() => transaction.AddPositionsAsync(first, Deadline));
             Assert.Equal(
@@ -218,7 +219,7 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
 
         await SendAsync("kept", 0, 20, 1);
         await SendAsync("kept", 1, 20, 1);
-        // The second one begins behind them.
+        // The second consumer starts after the committed positions, so it sees only the new record.
         Assert.Equal(20, (await reading).Value);
         Assert.Equal(20, (await first.NextAsync(Deadline)).Value);
     }
@@ -228,17 +229,17 @@ public abstract class TransactionalProducerTests(IServer server) : ConsumerTest(
     {
         CreateTopic("fenced", 1);
         await using var old = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
-        var left = await old.BeginTransactionAsync(Deadline);
+        var fencedTransaction = await old.BeginTransactionAsync(Deadline);
         await SendAsync(old, "fenced", 0, 1);
-        await using var young = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
-        await using (var transaction = await young.BeginTransactionAsync(Deadline))
+        await using var replacement = Client.CreateProducer(new ProducerOptions { TransactionalId = "fenced" });
+        await using (var transaction = await replacement.BeginTransactionAsync(Deadline))
         {
-            await SendAsync(young, "fenced", 0, 2);
+            await SendAsync(replacement, "fenced", 0, 2);
             await transaction.CommitAsync(Deadline);
         }
 
-        await Assert.ThrowsAsync<ClientException>(() => left.CommitAsync(Deadline));
-        await left.DisposeAsync();
+        await Assert.ThrowsAsync<ClientException>(() => fencedTransaction.CommitAsync(Deadline));
+        await fencedTransaction.DisposeAsync();
         await Assert.ThrowsAsync<ClientException>(() => old.BeginTransactionAsync(Deadline));
         await using var reader = Client.CreateConsumer<string, int>(["fenced"], group: null, Committed);
         Assert.Equal([2], await ReadAsync(reader, 1));

@@ -36,7 +36,7 @@ public sealed class UnknownPartitionTests
         };
 
         var failing = Enumerable.Range(0, 20).Select(number => SendAsync(client, number, partition: 1)).ToList();
-        var behind = SendAsync(client, 7, partition: 0);
+        var knownPartitionSend = SendAsync(client, 7, partition: 0);
         allSent.SetResult();
 
         foreach (var sending in failing)
@@ -45,7 +45,8 @@ public sealed class UnknownPartitionTests
             Assert.Equal(ErrorCode.UnknownTopicOrPartition, error.Code);
         }
 
-        Assert.Equal(0, (await behind.InTime()).Offset);
+        Assert.Equal(0, (await knownPartitionSend.InTime()).Offset);
+        // Each refresh uses one of the call timeout's 10 seconds.
         Assert.Equal(10, _refreshes);
     }
 

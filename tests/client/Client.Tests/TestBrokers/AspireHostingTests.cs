@@ -30,22 +30,22 @@ public sealed class AspireHostingTests
         var arguments = new CommandLineArgsCallbackContext([]);
         await Assert.Single(events.Resource.Annotations.OfType<CommandLineArgsCallbackAnnotation>())
             .Callback(arguments);
-        var words = await Task.WhenAll(arguments.Args.Select(TextOfAsync));
+        var commandLine = await Task.WhenAll(arguments.Args.Select(ResolveValueAsync));
 
-        Assert.Equal("localhost:9092", await TextOfAsync(settings.EnvironmentVariables["ConnectionStrings__events"]));
+        Assert.Equal("localhost:9092", await ResolveValueAsync(settings.EnvironmentVariables["ConnectionStrings__events"]));
         Assert.Equal(
-            "http://localhost:5002", await TextOfAsync(settings.EnvironmentVariables["EVENTS_SCHEMAREGISTRYURL"]));
+            "http://localhost:5002", await ResolveValueAsync(settings.EnvironmentVariables["EVENTS_SCHEMAREGISTRYURL"]));
         Assert.Contains(
             "/health/ready",
             Assert.Single(events.Resource.Annotations.OfType<HealthCheckAnnotation>()).Key,
             StringComparison.Ordinal);
         Assert.Contains(
             "--listen 127.0.0.1:6000 --console-listen 127.0.0.1:6001 --registry-listen 127.0.0.1:6002 --metrics-listen 127.0.0.1:6003",
-            string.Join(' ', words), StringComparison.Ordinal);
+            string.Join(' ', commandLine), StringComparison.Ordinal);
         // Throws for an option that the program does not know.
-        NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, words), []);
+        NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, commandLine), []);
 
-        static async Task<string> TextOfAsync(object value) =>
+        static async Task<string> ResolveValueAsync(object value) =>
             value as string ?? (await ((IValueProvider)value).GetValueAsync())!;
     }
 }

@@ -3,7 +3,7 @@ using Milena.Testing;
 
 namespace Milena.Client.Tests.TestBrokers;
 
-/// <summary>The databases whose packages do not come with <c>Milena.Testing</c>.</summary>
+/// <summary>Connectors for databases whose driver packages are not included in <c>Milena.Testing</c>.</summary>
 [Trait("Set", "Full")]
 public sealed class DatabasePackageTests
 {

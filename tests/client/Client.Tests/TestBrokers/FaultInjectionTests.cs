@@ -56,7 +56,7 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
                 CheckTimeout = TimeSpan.FromSeconds(1),
                 Check = (_, sent, _) =>
                 {
-                    // It blocks, so that the short timeout cannot end the run before the record has come again.
+                    // Wait synchronously, so that the short CheckTimeout cannot end the run before the redelivery.
                     _repeated.Task.Wait(Wait.Timeout, CancellationToken.None);
                     Assert.Equal(Enumerable.Repeat(1, sent), _handled.Values);
                     return Task.CompletedTask;

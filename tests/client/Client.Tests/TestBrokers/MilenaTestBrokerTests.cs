@@ -18,7 +18,7 @@ public sealed class MilenaTestBrokerTests
         var deadline = Wait.Token();
         await AssertSignalsChangeAsync(() => admin.CreateTopicAsync("orders", partitions: 1, cancellation: deadline));
         await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
-        // It creates the offsets topic, so that the next changes are the coordinator's alone.
+        // Create the offsets topic now, so that only the group coordinator can signal the next two changes.
         await admin.ListGroupOffsetsAsync("billing", deadline);
         await using (var consumer = broker.Client.CreateConsumer<string, string>(
             ["orders"], "billing", new() { AutoCommitInterval = TimeSpan.Zero }))
@@ -219,10 +219,10 @@ public sealed class MilenaTestBrokerTests
     {
         await using var broker =
             await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3, Settings = StableCluster.Settings });
-        // A node that the others remove would restart, and count as not running. The long session keeps it in the
-        // cluster.
-        var behind = (await broker.Client.Admin.DescribeQuorumAsync()).Leader == 3 ? 2 : 3;
-        await CreateWithoutAsync("first");
+        // The long session timeout keeps the isolated node in the cluster. If the other nodes removed it, it would
+        // restart and count as not running.
+        var laggingNode = (await broker.Client.Admin.DescribeQuorumAsync()).Leader == 3 ? 2 : 3;
+        await IsolateNodeAndCreateTopicAsync("first");
         using (var cancelling = new CancellationTokenSource())
         {
             var cancelled = broker.WaitForMetadataAsync(cancelling.Token);
@@ -232,19 +232,19 @@ public sealed class MilenaTestBrokerTests
 
         var waiting = broker.WaitForMetadataAsync();
         Assert.False(waiting.IsCompleted);
-        broker.Heal(behind);
+        broker.Heal(laggingNode);
         await waiting.InTime();
         Assert.All([1, 2, 3], node => Assert.NotNull(FindTopicOnNode(broker, node, "first")));
 
-        await CreateWithoutAsync("second");
+        await IsolateNodeAndCreateTopicAsync("second");
         waiting = broker.WaitForMetadataAsync();
         Assert.False(waiting.IsCompleted);
-        await broker.KillAsync(behind);
+        await broker.KillAsync(laggingNode);
         await waiting.InTime();
 
-        Task CreateWithoutAsync(string topic)
+        Task IsolateNodeAndCreateTopicAsync(string topic)
         {
-            broker.CutOff(behind);
+            broker.CutOff(laggingNode);
             return ClusterSetup.CreateTopicsAsync(broker.TestNodes, [topic], Wait.Token());
         }
     }

@@ -7,8 +7,8 @@ namespace Milena.Client.Tests.TestBrokers;
 internal static class NativeClient
 {
     /// <summary>
-    /// Left to itself, Confluent's package takes a librdkafka of the system's, which may be years older.
-    /// (Repository.Tests does the same.)
+    /// Loads a librdkafka that ships in Confluent's package. Otherwise the package may fall back to the system's
+    /// librdkafka, which may be years older. Repository.Tests has the same workaround.
     /// </summary>
     [ModuleInitializer]
     internal static void TakeThePackagesOwn()

@@ -3,7 +3,7 @@ using Milena.Testing;
 
 namespace Milena.Client.Tests.TestBrokers;
 
-/// <summary>For tests of applications that use schemas, or HTTP.</summary>
+/// <summary>The optional schema registry and REST proxy of the test broker.</summary>
 [Trait("Set", "Full")]
 public sealed class TestBrokerHttpTests
 {

@@ -6,21 +6,21 @@ using Milena.Threading;
 
 namespace Milena.Client.Tests.TestBrokers;
 
-/// <summary>It runs alone, so that the threads and files that it counts are its own.</summary>
+/// <summary>Runs alone, so that other tests do not affect the counts of threads and files.</summary>
 [Collection(Alone.Collection)]
 [Trait("Set", "Full")]
 public sealed class TestBrokerLeakTests
 {
     private const int Brokers = 50;
 
-    /// <summary>Threads that the runtime itself adds as it likes, for its pool and its compiler.</summary>
+    /// <summary>Tolerance for threads that the runtime adds for its thread pool and JIT compiler.</summary>
     private const int RuntimeThreads = 15;
 
     [SkippableFact]
     public async Task Fifty_brokers_one_after_the_other_leave_no_thread_port_file_or_actor_system()
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts fifty brokers; PROFILE=nightly has it");
-        // Event loops belong to the process, and start at their first use.
+        // Event loops are process-wide and start lazily. Start them all before taking the baseline.
         for (var i = 0; EventLoop.IsSupported && i < Environment.ProcessorCount; i++)
         {
             EventLoop.Next();
@@ -31,7 +31,7 @@ public sealed class TestBrokerLeakTests
         var files = ListOpenFiles();
         var ports = CountListeningPorts();
         var systems = await StartAndStopBrokersAsync(Brokers);
-        // Threads for the disk end when they had nothing to do for ten seconds.
+        // Poll, because disk I/O threads exit only after ten idle seconds.
         await Wait.UntilAsync(() => FindLeak() is null, () => FindLeak() ?? "");
 
         string? FindLeak()
@@ -70,14 +70,14 @@ public sealed class TestBrokerLeakTests
         }
 
         Assert.False(Directory.Exists(path));
-        // What a killed process leaves: its folder, and a lock that nobody holds.
+        // Imitate a killed process, which leaves its folder and an unlocked lock file.
         Directory.CreateDirectory(path);
         await File.WriteAllTextAsync(path + ".lock", "");
-        using var held = new TestFolder();
+        using var folderInUse = new TestFolder();
         TestFolder.DeleteAbandonedFolders();
         Assert.False(Directory.Exists(path));
         Assert.False(File.Exists(path + ".lock"));
-        Assert.True(Directory.Exists(held.Path));
+        Assert.True(Directory.Exists(folderInUse.Path));
     }
 
     private static async Task<List<WeakReference>> StartAndStopBrokersAsync(int brokers)
@@ -99,7 +99,7 @@ public sealed class TestBrokerLeakTests
         return process.Threads.Count;
     }
 
-    /// <summary>Assemblies stay open once they are loaded, whenever that is.</summary>
+    /// <summary>Excludes assemblies, which can be loaded at any time and then stay open.</summary>
     private static List<string> ListOpenFiles()
     {
         if (!OperatingSystem.IsLinux())
@@ -114,8 +114,8 @@ public sealed class TestBrokerLeakTests
     }
 
     /// <summary>
-    /// On Linux an open port is an open file. Elsewhere those of other processes count too: they are few beside the 150
-    /// that the brokers would leave.
+    /// Returns 0 on Linux, where sockets are already counted as open files. Elsewhere the count includes ports of other
+    /// processes, but those are few compared with the 150 ports that leaking brokers would leave.
     /// </summary>
     private static int CountListeningPorts() =>
         OperatingSystem.IsLinux() ? 0 : IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Length;

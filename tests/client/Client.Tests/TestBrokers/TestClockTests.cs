@@ -4,7 +4,7 @@ using Milena.Testing;
 
 namespace Milena.Client.Tests.TestBrokers;
 
-/// <summary>What follows the clock that a test moves, and what does not.</summary>
+/// <summary>Advancing the test clock affects retention, sessions and timers, but not the cluster's health.</summary>
 public sealed class TestClockTests
 {
     [Fact]
@@ -19,14 +19,13 @@ public sealed class TestClockTests
         broker.Clock.Advance(TimeSpan.FromHours(23));
         Assert.Equal(0, await FirstOffsetAsync(broker));
         broker.Clock.Advance(TimeSpan.FromHours(2));
-        // A check of retention that was under way has seen the earlier time, so the clock also skips the wait for the
-        // next check.
+        // A retention check that was already running saw the old time. Keep advancing to trigger the next check.
         await Wait.UntilAsync(async () =>
         {
             broker.Clock.Advance(TimeSpan.FromMinutes(5));
             return await FirstOffsetAsync(broker) == 1;
         });
-        // Not by the broker's default of seven days.
+        // The record expired through the topic's retention, not through the broker's default of seven days.
         Assert.InRange(broker.Clock.Advanced, TimeSpan.Zero, TimeSpan.FromDays(6));
         var position = await broker.Client.SendAsync("orders", "bob", "3 pears");
         Assert.Equal(1, position.Offset);
@@ -107,18 +106,18 @@ public sealed class TestClockTests
     {
         var clock = new TestClock();
         var count = 0;
-        using var came = new SemaphoreSlim(0);
+        using var fired = new SemaphoreSlim(0);
         using var timer = clock.CreateTimer(
-            _ => { Interlocked.Increment(ref count); came.Release(); },
+            _ => { Interlocked.Increment(ref count); fired.Release(); },
             null,
             TimeSpan.FromHours(1),
             TimeSpan.FromHours(1));
         clock.Advance(TimeSpan.FromDays(1));
-        Assert.True(await came.WaitAsync(Wait.Timeout));
+        Assert.True(await fired.WaitAsync(Wait.Timeout));
         clock.Advance(TimeSpan.FromMinutes(59));
         Assert.Equal(1, Volatile.Read(ref count));
         clock.Advance(TimeSpan.FromMinutes(1));
-        Assert.True(await came.WaitAsync(Wait.Timeout));
+        Assert.True(await fired.WaitAsync(Wait.Timeout));
         Assert.Equal(2, Volatile.Read(ref count));
     }
 

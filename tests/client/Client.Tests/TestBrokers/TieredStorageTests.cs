@@ -10,13 +10,15 @@ using Milena.Testing;
 
 namespace Milena.Client.Tests.TestBrokers;
 
-/// <summary>A topic of which only the newest records are on the brokers' disks, as its users see it.</summary>
+/// <summary>Tiered storage as clients see it: only the newest records are on the brokers' disks.</summary>
 [Trait("Set", "Full")]
 public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<ObjectServer>
 {
     private const string Topic = "orders";
     private const int Records = 50;
     private const int Deleted = 20;
+
+    // The special ListOffsets timestamp that asks for the first offset on the local disk.
     private const long EarliestLocal = -4;
 
     [Fact]
@@ -59,6 +61,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
                 expected: "no record is left on the leader's disk");
             Assert.Equal(Enumerable.Range(0, Records), await ConsumeAsync(broker));
 
+            // Query and delete remote records, then restart the leader.
             var leader = GetLocalStartOffset(broker).Node;
             Assert.Equal((leader, 0), ListOffsetAtLeader(broker, timestamp: 0));
             Assert.False(FetchWithLargeMinBytes(broker, leader).IsEmpty);
@@ -68,6 +71,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
             await broker.RestartAsync(leader);
             Assert.Equal(Enumerable.Range(Deleted, Records - Deleted), await ConsumeAsync(broker, Records - Deleted));
 
+            // Pause and resume copying. Pausing requires local.retention.ms = -2, which means "as retention.ms".
             using var admin = new AdminClientBuilder(
                 new AdminClientConfig { BootstrapServers = broker.BootstrapServers }).Build();
             var rejected = await Assert.ThrowsAsync<Confluent.Kafka.Admin.IncrementalAlterConfigsException>(
@@ -126,6 +130,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         await broker.Client.SendAsync(Topic, "key", 0);
         await ConsumeAsync(broker, 1);
 
+        // While the store is down, records stay on the local disk and the outage is logged once.
         server.Kill();
         broker.Clock.Advance(TimeSpan.FromHours(2));
         await lines.FirstAsync(line => line.Contains("tiered storage cannot", StringComparison.Ordinal));
@@ -147,7 +152,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
 
         await DeleteRecordsAsync(broker, Deleted);
 
-        // As with a new disk.
+        // Simulate a replaced disk.
         var folder = LogDirectoryOf(broker);
         await broker.KillAsync();
         Directory.Delete(Path.Combine(folder, $"{Topic}-0"), recursive: true);

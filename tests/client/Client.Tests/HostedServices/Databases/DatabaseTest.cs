@@ -55,22 +55,23 @@ public sealed class DatabaseFixture : IDisposable
     }
 }
 
-/// <summary>Instances of an application that share a database and a topic of the test's own.</summary>
+/// <summary>Base class for tests whose application instances share a per-test database and topic.</summary>
 public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFixture<DatabaseFixture>
 {
     /// <summary>
-    /// A relay gives a record up after a third of it, and would then send it twice. No stall is that long.
+    /// The lease of the outbox relay. The relay abandons a send after a third of the lease and would then send a
+    /// duplicate, so the lease is far longer than any stall of the test machine.
     /// </summary>
     protected static readonly TimeSpan Lease = TimeSpan.FromHours(1);
 
     private readonly TestSignal _written = new();
 
-    /// <summary>Of the database, the topic and the group.</summary>
+    /// <summary>The name of the test's database, topic and consumer group.</summary>
     protected string Name { get; } = $"sales{Guid.NewGuid():N}";
 
     protected abstract void Connect(DbContextOptionsBuilder options);
 
-    /// <summary>A context that no relay watches.</summary>
+    /// <summary>Opens a context outside any instance, so its commits do not wake an outbox relay.</summary>
     protected SalesDb Open()
     {
         var options = new DbContextOptionsBuilder<SalesDb>();
@@ -80,7 +81,8 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         return database;
     }
 
-    /// <param name="before">Gets the text of each command of the instance before the database does.</param>
+    /// <param name="more">Registers additional services.</param>
+    /// <param name="before">Called with the SQL text before the instance executes a command.</param>
     protected async Task<IHost> StartInstanceAsync(
         Action<IServiceCollection>? more = null,
         Func<string, Task>? before = null,
@@ -134,7 +136,7 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
         WhenAsync(
             async database => await database.Set<OutboxRecord>().CountAsync() == count, $"the outbox has {count} rows");
 
-    /// <summary>All that the topic holds.</summary>
+    /// <summary>Reads all records of the test's topic.</summary>
     protected async Task<List<ConsumedRecord<string, string>>> ReadAsync()
     {
         await using var consumer = Observer.CreateConsumer<string, string>([Name], group: null);

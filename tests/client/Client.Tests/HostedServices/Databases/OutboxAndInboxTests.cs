@@ -56,9 +56,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         var records = Enumerable.Range(0, 900)
             .Select(number => (Key: (string?)$"key {number % 7}", Value: $"{number}"))
             .ToList();
-        foreach (var some in records.Chunk(300))
+        foreach (var chunk in records.Chunk(300))
         {
-            await StoreAsync(some);
+            await StoreAsync(chunk);
         }
 
         await WhenRowsAreAsync(0);
@@ -73,12 +73,14 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     public async Task After_a_relay_dies_between_sending_and_deleting_another_repeats_the_records_and_the_inbox_drops_the_repeats()
     {
         await StoreAsync(("alice", "apples"), ("alice", "pears"));
-        TaskCompletionSource dead = new(), end = new();
+
+        // The first relay sends both records, then hangs before it deletes their rows.
+        TaskCompletionSource firstRelayBlocked = new(), releaseFirstRelay = new();
         using var first = await StartInstanceAsync(
-            before: command => command.StartsWith("DELETE", StringComparison.Ordinal) && dead.TrySetResult()
-                ? end.Task
+            before: command => command.StartsWith("DELETE", StringComparison.Ordinal) && firstRelayBlocked.TrySetResult()
+                ? releaseFirstRelay.Task
                 : Task.CompletedTask);
-        await dead.Task.WaitAsync(Deadline);
+        await firstRelayBlocked.Task.WaitAsync(Deadline);
         await StoreAsync(("alice", "plums"));
 
         // The clock of the second instance is a year ahead, which does not end the lease.
@@ -99,7 +101,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
         }
 
         Assert.Equal(["apples", "pears", "plums"], await SoldAsync());
-        end.SetResult();
+        releaseFirstRelay.SetResult();
         await Task.WhenAll(first.StopAsync(), second.StopAsync());
     }
 
@@ -113,9 +115,9 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
                 ConfigResource.Topic(Name)))["max.message.bytes"].Value
                 == "2000",
             expected: "the broker knows the limit");
-        // More records wait than a round reads.
-        var behind = Enumerable.Range(0, 300).Select(number => ((string?)"alice", $"{number}")).ToList();
-        await StoreAsync([("alice", new string('x', 5000)), .. behind, ("bob", "pears")]);
+        // Queue more records behind the oversized one than the relay reads in one pass.
+        var blockedRecords = Enumerable.Range(0, 300).Select(number => ((string?)"alice", $"{number}")).ToList();
+        await StoreAsync([("alice", new string('x', 5000)), .. blockedRecords, ("bob", "pears")]);
         using var host = await StartInstanceAsync(
             services => services.AddHealthChecks().AddMilenaOutbox<SalesDb>(maxWait: TimeSpan.Zero));
 
@@ -130,7 +132,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
 
         await database.Set<OutboxRecord>().Where(row => row.Id == rejected.Id).ExecuteDeleteAsync();
         await WhenRowsAreAsync(0);
-        Assert.Equal(["pears", .. behind.Select(entry => entry.Item2)], await ValuesAsync());
+        Assert.Equal(["pears", .. blockedRecords.Select(entry => entry.Item2)], await ValuesAsync());
         Assert.Equal(
             HealthStatus.Healthy,
             (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status);
@@ -179,14 +181,14 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
     {
         await using var database = Open();
         await using var other = Open();
-        // The other consumer closes its connection after it has found no row for the record. The first one commits only
-        // then.
-        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        // The second consumer closes its connection after it has found no inbox row for the record. The first consumer
+        // waits for that event before it commits.
+        var secondCheckedInbox = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         other.Database.GetDbConnection().StateChange += (_, change) =>
         {
             if (change.CurrentState == System.Data.ConnectionState.Closed)
             {
-                asked.TrySetResult();
+                secondCheckedInbox.TrySetResult();
             }
         };
         Task<bool> second = null!;
@@ -195,7 +197,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             second = Task.Run(
                 () => other.HandleOnceAsync(
                     Record(1), Name, () => throw new InvalidOperationException("Handled twice.")));
-            return asked.Task.WaitAsync(Deadline);
+            return secondCheckedInbox.Task.WaitAsync(Deadline);
         }));
 
         Assert.False(await second);
@@ -218,6 +220,7 @@ public abstract class OutboxAndInboxTests(NodeFixture node) : DatabaseTest(node)
             await sender.StopAsync();
         }
 
+        // Duplicate the last 6 of the 12 records, which makes 18 in total.
         var originals = await ReadAsync();
         foreach (var copy in originals.Skip(6))
         {
@@ -313,18 +316,18 @@ public sealed class SqliteOutboxAndInboxTests(NodeFixture node, DatabaseFixture 
         await StoreAsync(("alice", "apples"), ("alice", "pears"));
         await using (var database = Open())
         {
-            // As a script may do.
+            // A cleanup script might delete the lease row. The relay must cope with that.
             Assert.Equal(1, await database.Set<OutboxLease>().ExecuteDeleteAsync());
         }
 
-        using (var cutOff = await StartInstanceAsync(
+        using (var disconnectedHost = await StartInstanceAsync(
             time: new SteppedClock(DateTimeOffset.UtcNow.AddYears(1)), more: services => services
                 .Configure<MilenaOptions>(options => options.Addresses = $"127.0.0.1:{FreePorts.One()}")
                 .Configure<OutboxOptions>(options => options.Lease = TimeSpan.FromSeconds(1))))
         {
             await WhenAsync(
                 database => database.Set<OutboxRecord>().AnyAsync(row => row.Error != null), "sending fails");
-            await cutOff.StopAsync();
+            await disconnectedHost.StopAsync();
         }
 
         using var host = await StartInstanceAsync();
