@@ -7,12 +7,12 @@ using Confluent.Kafka.Admin;
 // Confluent.Kafka for .NET; the commands are described in the README of Compatibility.Tests/Conformance/Programs.
 string[] codecs = ["none", "gzip", "snappy", "lz4", "zstd"];
 var address = args[1];
-// The name of a file with settings, for clients that log in.
+// The argument is a bootstrap address, or a properties file for clients that authenticate.
 var connection = address.EndsWith(".properties", StringComparison.Ordinal)
     ? File.ReadLines(address).Select(line => line.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1])
     : new Dictionary<string, string> { ["bootstrap.servers"] = address };
-// The package's first choice of native build wants a libsasl2 that not every distribution has. Left to itself the
-// loader then takes a librdkafka of the system's before the package's second build, and that may be years older.
+// The package's default librdkafka build needs a libsasl2 that some distributions lack. The loader would then prefer
+// the system's librdkafka, which may be years older, so load the package's alternative build explicitly.
 var native = Path.Combine(AppContext.BaseDirectory, "runtimes", "linux-x64", "native");
 if (OperatingSystem.IsLinux()
     && Directory.Exists(native)
@@ -27,19 +27,19 @@ Console.OutputEncoding = new UTF8Encoding(false);
 switch (args[0])
 {
     case "produce":
-        await ProduceAsync(args[2], Number(args[3]));
+        await ProduceAsync(args[2], ParseNumber(args[3]));
         break;
     case "read":
-        Read(Number(args[2]), args[3..]);
+        Read(ParseNumber(args[2]), args[3..]);
         break;
     case "seek":
-        Seek(args[2], args[3], Number(args[4]));
+        Seek(args[2], args[3], ParseNumber(args[4]));
         break;
     case "list":
-        List();
+        ListTopics();
         break;
     case "group":
-        Group(args[2], args[3]);
+        ConsumeInGroup(args[2], args[3]);
         break;
     case "write-orders":
         using (var registry = new Registry(address, args[2]))
@@ -59,7 +59,7 @@ switch (args[0])
         throw new ArgumentException(args[0]);
 }
 
-void List()
+void ListTopics()
 {
     using var admin = new AdminClientBuilder(connection).Build();
     foreach (var topic in admin.GetMetadata(TimeSpan.FromSeconds(170)).Topics)
@@ -68,9 +68,9 @@ void List()
     }
 }
 
-static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+static long ParseNumber(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
-static string Text(byte[]? bytes) => bytes is null ? "-" : Encoding.UTF8.GetString(bytes);
+static string FormatBytes(byte[]? bytes) => bytes is null ? "-" : Encoding.UTF8.GetString(bytes);
 
 async Task ProduceAsync(string prefix, long count)
 {
@@ -105,7 +105,7 @@ async Task ProduceAsync(string prefix, long count)
     }
 }
 
-IConsumer<byte[]?, byte[]?> Consumer(string group)
+IConsumer<byte[]?, byte[]?> CreateConsumer(string group)
 {
     var protocol = Environment.GetEnvironmentVariable("GROUP_PROTOCOL");
     var config = new ConsumerConfig(new Dictionary<string, string>(connection))
@@ -120,7 +120,7 @@ IConsumer<byte[]?, byte[]?> Consumer(string group)
     };
     if (protocol == "consumer")
     {
-        // The coordinator sets the session of members that speak the newer protocol.
+        // With the KIP-848 protocol, the coordinator sets the session timeout and the heartbeat interval.
         config.GroupProtocol = GroupProtocol.Consumer;
         config.SessionTimeoutMs = null;
         config.HeartbeatIntervalMs = null;
@@ -129,48 +129,48 @@ IConsumer<byte[]?, byte[]?> Consumer(string group)
     return new ConsumerBuilder<byte[]?, byte[]?>(config).Build();
 }
 
-ConsumeResult<byte[]?, byte[]?> Next(IConsumer<byte[]?, byte[]?> consumer) =>
+ConsumeResult<byte[]?, byte[]?> ConsumeNext(IConsumer<byte[]?, byte[]?> consumer) =>
     consumer.Consume(TimeSpan.FromSeconds(170)) ?? throw new TimeoutException("no record");
 
 void Read(long count, string[] topics)
 {
     foreach (var topic in topics)
     {
-        using var consumer = Consumer("unused");
+        using var consumer = CreateConsumer("unused");
         consumer.Assign(Enumerable.Range(0, 3).Select(partition => new TopicPartitionOffset(topic, partition, 0)));
         for (var i = 0; i < count; i++)
         {
-            var record = Next(consumer);
+            var record = ConsumeNext(consumer);
             Console.WriteLine(
                 string.Join(
                     '\t',
                     topic,
                     record.Partition.Value,
-                    Text(record.Message.Key),
-                    Text(record.Message.Value),
-                    Text(record.Message.Headers[0].GetValueBytes())));
+                    FormatBytes(record.Message.Key),
+                    FormatBytes(record.Message.Value),
+                    FormatBytes(record.Message.Headers[0].GetValueBytes())));
         }
     }
 }
 
-void Seek(string topic, string kind, long place)
+void Seek(string topic, string kind, long target)
 {
-    using var consumer = Consumer("unused");
+    using var consumer = CreateConsumer("unused");
     var partition = new TopicPartition(topic, 0);
     consumer.Assign(kind == "timestamp"
         ? consumer.OffsetsForTimes(
-            [new TopicPartitionTimestamp(partition, new Timestamp(place, TimestampType.CreateTime))],
+            [new TopicPartitionTimestamp(partition, new Timestamp(target, TimestampType.CreateTime))],
             TimeSpan.FromSeconds(170))
-        : [new TopicPartitionOffset(partition, place)]);
-    Console.WriteLine(Next(consumer).Offset.Value);
+        : [new TopicPartitionOffset(partition, target)]);
+    Console.WriteLine(ConsumeNext(consumer).Offset.Value);
 }
 
-void Group(string topic, string group)
+void ConsumeInGroup(string topic, string group)
 {
-    using var consumer = Consumer(group);
+    using var consumer = CreateConsumer(group);
     consumer.Subscribe(topic);
-    var ended = Task.Run(Console.In.ReadToEnd);
-    while (!ended.IsCompleted)
+    var inputClosed = Task.Run(Console.In.ReadToEnd);
+    while (!inputClosed.IsCompleted)
     {
         if (consumer.Consume(200) is { Message: not null } record)
         {
@@ -180,7 +180,7 @@ void Group(string topic, string group)
             }
             catch (KafkaException)
             {
-                // The group rebalances, and the record is read again.
+                // The group is rebalancing. The record will be redelivered, so do not print it now.
                 continue;
             }
 

@@ -6,11 +6,11 @@ using Confluent.SchemaRegistry.Serdes;
 using Newtonsoft.Json.Linq;
 
 /// <summary>
-/// Confluent's client of a schema registry, with its serializers for Avro and JSON Schema. Those for Protobuf know
-/// generated classes only, one for each message.
+/// Writes and reads sample orders with Confluent's Avro and JSON Schema serializers. Protobuf is omitted, because
+/// Confluent's serializer needs a generated class for each message.
 /// </summary>
-/// <param name="address">The cluster's.</param>
-/// <param name="url">The registry's.</param>
+/// <param name="address">The bootstrap address of the cluster.</param>
+/// <param name="url">The URL of the schema registry.</param>
 internal sealed class Registry(string address, string url) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(170);
@@ -25,6 +25,7 @@ internal sealed class Registry(string address, string url) : IDisposable
         foreach (var format in new[] { "avro", "json" })
         {
             var topic = $"{prefix}-{format}";
+            // An order's id is also the version of its schema. Version 3 is incompatible and must be rejected.
             foreach (var (id, quantity) in new[] { (1, (int?)null), (2, 5) })
             {
                 var context = new SerializationContext(MessageComponentType.Value, topic);
@@ -102,7 +103,7 @@ internal sealed class Registry(string address, string url) : IDisposable
             .SerializeAsync(order, context);
     }
 
-    /// <returns>"registered", or the status of the rejection.</returns>
+    /// <returns>"registered", or the HTTP status code of the rejection.</returns>
     private async Task<string> RegisterAsync(string subject, string format, int version)
     {
         try

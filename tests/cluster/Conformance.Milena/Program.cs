@@ -6,7 +6,7 @@ using Milena.Wire;
 
 // Milena.Client; the commands are described in the README of Compatibility.Tests/Conformance/Programs.
 Console.OutputEncoding = new UTF8Encoding(false);
-// The name of a file with settings, for clients that log in.
+// The argument is a bootstrap address, or a properties file for clients that authenticate.
 var settings = args[1].EndsWith(".properties", StringComparison.Ordinal)
     ? JavaProperties.Parse(File.ReadAllText(args[1])).ToDictionary()
     : null;
@@ -17,15 +17,15 @@ await using var client = MilenaClient.Connect(settings?["bootstrap.servers"] ?? 
 });
 await (args[0] switch
 {
-    "produce" => ProduceAsync(args[2], (int)Number(args[3])),
-    "read" => ReadAsync(Number(args[2]), args[3..]),
-    "seek" => SeekAsync(new TopicPartition(args[2], 0), args[3], Number(args[4])),
-    "group" => GroupAsync(args[2], args[3]),
-    "share-group" => ShareGroupAsync(args[2], args[3]),
+    "produce" => ProduceAsync(args[2], (int)ParseNumber(args[3])),
+    "read" => ReadAsync(ParseNumber(args[2]), args[3..]),
+    "seek" => SeekAsync(new TopicPartition(args[2], 0), args[3], ParseNumber(args[4])),
+    "group" => ConsumeInGroupAsync(args[2], args[3]),
+    "share-group" => ConsumeInShareGroupAsync(args[2], args[3]),
     _ => throw new ArgumentException(args[0]),
 });
 
-static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+static long ParseNumber(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
 async Task ProduceAsync(string prefix, int count)
 {
@@ -72,17 +72,17 @@ async Task ReadAsync(long count, string[] topics)
     }
 }
 
-async Task SeekAsync(TopicPartition partition, string kind, long place)
+async Task SeekAsync(TopicPartition partition, string kind, long target)
 {
     await using var consumer = client.CreateConsumer<string, string>();
     consumer.Assign(partition);
     if (kind == "timestamp")
     {
-        consumer.SeekToTime(DateTimeOffset.FromUnixTimeMilliseconds(place), partition);
+        consumer.SeekToTime(DateTimeOffset.FromUnixTimeMilliseconds(target), partition);
     }
     else
     {
-        consumer.Seek(partition, place);
+        consumer.Seek(partition, target);
     }
 
     Console.WriteLine((await consumer.NextAsync()).Offset);
@@ -99,7 +99,7 @@ static CancellationTokenSource CancelAtEndOfInput()
     return ended;
 }
 
-async Task ShareGroupAsync(string topic, string group)
+async Task ConsumeInShareGroupAsync(string topic, string group)
 {
     using var ended = CancelAtEndOfInput();
     await using var consumer = client.CreateShareConsumer<string, string>([topic], group);
@@ -112,11 +112,11 @@ async Task ShareGroupAsync(string topic, string group)
     }
     catch (OperationCanceledException)
     {
-        // The end of the input ends the member.
+        // Standard input was closed, which tells the member to leave.
     }
 }
 
-async Task GroupAsync(string topic, string group)
+async Task ConsumeInGroupAsync(string topic, string group)
 {
     using var ended = CancelAtEndOfInput();
     var options = new ConsumerOptions
@@ -144,7 +144,7 @@ async Task GroupAsync(string topic, string group)
             }
             catch (CommitFailedException)
             {
-                // The group rebalances, and the record is read again.
+                // The group is rebalancing. The record will be redelivered, so do not print it now.
                 continue;
             }
 
@@ -153,6 +153,6 @@ async Task GroupAsync(string topic, string group)
     }
     catch (OperationCanceledException)
     {
-        // The end of the input ends the member.
+        // Standard input was closed, which tells the member to leave.
     }
 }

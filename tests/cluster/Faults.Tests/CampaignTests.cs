@@ -5,26 +5,26 @@ using Xunit.Abstractions;
 namespace Milena.Faults.Tests;
 
 /// <summary>
-/// Real nodes under load, harmed again and again: what was acknowledged with acks=all is there afterwards, once, in
-/// order and on all of them.
+/// Fault campaigns: real nodes run under load while faults are injected repeatedly. Every record acknowledged with
+/// acks=all must end up on all replicas, once and in order.
 /// </summary>
 [Collection(nameof(CampaignTests))]
 [Trait("Set", "Full")]
 public sealed class CampaignTests(ITestOutputHelper output)
 {
-    /// <summary>A count and not a time, so that a slow machine and a fast one inflict the same faults.</summary>
+    /// <summary>A count instead of a duration, so that slow and fast machines inject the same faults.</summary>
     private const int UsualFaults = 2;
 
     private const int NightlySeconds = 600;
     private const int TopicsSeconds = 180;
     private const int NightlyMovingSeconds = 300;
 
-    /// <summary>A start with this many has steps that are long enough for something to happen during them.</summary>
+    /// <summary>Enough idle partitions to slow a node's startup, so that changes can happen during it.</summary>
     private const int OtherPartitions = 300;
 
     private const string MinutesEach = "it takes minutes; PROFILE=nightly has them";
 
-    /// <summary>Records a second: more than three nodes and these writers do on two cores.</summary>
+    /// <summary>Records per second. This is more than three nodes and the writers can sustain on two cores.</summary>
     private const int FullLoad = 60_000;
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class CampaignTests(ITestOutputHelper output)
         });
         Assert.Empty(result.Violations);
         Assert.True(result.Acknowledged > 0);
-        // Two readers, each of which saw all of it.
+        // Each of the two readers must have read every acknowledged record.
         Assert.True(result.Read >= 2 * result.Acknowledged);
     }
 

@@ -3,7 +3,7 @@ using Milena.Faults.Checking;
 namespace Milena.Faults.Tests;
 
 /// <summary>
-/// The checker itself: a good history passes, and each thing that must not happen is found and named.
+/// Tests the history checker of the fault campaigns: a valid history passes, and each kind of violation is reported.
 /// </summary>
 public sealed class CheckerTests
 {
@@ -91,6 +91,7 @@ public sealed class CheckerTests
     public void A_value_at_two_offsets_is_a_duplicate()
     {
         _log.Add(new(5, RecordAt(4).Value, TimeSpan.Zero));
+        // One violation per replica.
         Assert.Equal(3, Check().Count);
         Assert.All(Check(), violation => Assert.Equal(ViolationKind.Duplicated, violation.Kind));
         Assert.Empty(Check(ordered: false));

@@ -2,7 +2,8 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>Which committed offsets a group's members may observe, and which not. Times are seconds.</summary>
+/// <summary>Tests which committed offsets the ledger allows a group's members to observe.</summary>
+/// <remarks>The helpers take an offset, then the times of the request and of the response, in seconds.</remarks>
 public sealed class CommitLedgerTests
 {
     private readonly CommitLedger _ledger = new("the group");
@@ -134,11 +135,11 @@ public sealed class CommitLedgerTests
 
     private static TimeSpan Seconds(double seconds) => TimeSpan.FromSeconds(seconds);
 
-    private void Commit(long offset, double sent, double at)
+    private void Commit(long offset, double sentAt, double acknowledgedAt)
     {
         _ledger.Try(0, offset);
-        _ledger.Acknowledge(0, offset, Seconds(sent), Seconds(at));
+        _ledger.Acknowledge(0, offset, Seconds(sentAt), Seconds(acknowledgedAt));
     }
 
-    private void See(long? offset, double asked, double at) => _ledger.See(0, offset, Seconds(asked), Seconds(at));
+    private void See(long? offset, double requestedAt, double respondedAt) => _ledger.See(0, offset, Seconds(requestedAt), Seconds(respondedAt));
 }

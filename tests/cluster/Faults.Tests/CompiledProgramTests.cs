@@ -4,8 +4,8 @@ using Milena.Support;
 namespace Milena.Faults.Tests;
 
 /// <summary>
-/// The programs in <c>tests/samples/Compatibility</c>, compiled against the first release with packages, work with this
-/// build.
+/// Binary compatibility: the programs in <c>tests/samples/Compatibility</c> are compiled against the first release that
+/// had packages, and must work with the current build.
 /// </summary>
 [Collection(nameof(CampaignTests))]
 public sealed class CompiledProgramTests : IDisposable
@@ -45,7 +45,7 @@ public sealed class CompiledProgramTests : IDisposable
         var application = Compile("Application", release);
         if (withTheseAssemblies)
         {
-            // The node's folder has the assemblies of the packages, and the libraries that they need.
+            // Swap in the current assemblies and their dependencies, all of which are in the node's folder.
             foreach (var assembly in Directory.EnumerateFiles(Path.GetDirectoryName(NodeProcess.Program)!, "*.dll"))
             {
                 File.Copy(assembly, Path.Combine(application, Path.GetFileName(assembly)), overwrite: true);
@@ -99,7 +99,7 @@ public sealed class CompiledProgramTests : IDisposable
         node.Start(arguments);
         await CountToAsync(200);
 
-        // A source that starts again at 1, or a query that loses its state, never arrives at both the rows and the sum.
+        // If the source restarted at 1 or the query lost its state, the row count and the sum would never both match.
         async Task CountToAsync(int last)
         {
             await SendAsync(

@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>The choice of files, the damage to them, and the checks that must notice it.</summary>
+/// <summary>Tests how fault campaigns choose and damage files, and the checks that must detect the damage.</summary>
 public sealed class DamageTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("milena-damage-").FullName;
@@ -47,12 +47,12 @@ public sealed class DamageTests : IDisposable
         for (var seed = 0; seed < 100; seed++)
         {
             var path = Write("load-0/00.log", bytes);
-            var done = FileDamage.Inflict(path, new Random(seed));
-            long? lacking = null;
+            var damage = FileDamage.Inflict(path, new Random(seed));
+            long? firstMissingOffset = null;
             var error = Record.Exception(
-                () => lacking = ReplicaContent.Read(Path.GetDirectoryName(path)!, isCompacted: false)
+                () => firstMissingOffset = ReplicaContent.Read(Path.GetDirectoryName(path)!, isCompacted: false)
                     .FirstLacking(intact));
-            Assert.True(error is InvalidDataException || lacking is not null, $"seed {seed}: {done}");
+            Assert.True(error is InvalidDataException || firstMissingOffset is not null, $"seed {seed}: {damage}");
         }
     }
 

@@ -2,7 +2,7 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>A node that has no other node to copy from.</summary>
+/// <summary>Damaged files on a single node, which has no peer to repair them from.</summary>
 [Trait("Set", "Full")]
 public sealed class DamagedNodeTests
 {

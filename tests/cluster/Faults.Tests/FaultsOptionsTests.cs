@@ -1,6 +1,6 @@
 namespace Milena.Faults.Tests;
 
-/// <summary>What a user can type.</summary>
+/// <summary>Command-line parsing of the fault campaign tool.</summary>
 public sealed class FaultsOptionsTests
 {
     [Fact]

@@ -24,7 +24,7 @@ public sealed class FullDiskTests
         var directories = $"{node.Data},{Path.Combine(disk.Folder, "data")}";
         node.Start("--data", directories);
         var acknowledged = new long[Partitions];
-        var full = new List<int>();
+        var rejectedPartitions = new List<int>();
         using (var client = new WireClient("127.0.0.1", node.Port))
         {
             client.CreateTopic(Topic, Partitions);
@@ -32,7 +32,7 @@ public sealed class FullDiskTests
             Assert.All(
                 Enumerable.Range(0, Partitions), partition => Assert.Equal(ErrorCode.None, Produce(client, partition)));
             disk.Fill(leaveKilobytes: 4 << 10);
-            for (var batch = 0; batch < MaxBatches && full.Count == 0; batch++)
+            for (var batch = 0; batch < MaxBatches && rejectedPartitions.Count == 0; batch++)
             {
                 for (var partition = 0; partition < Partitions; partition++)
                 {
@@ -40,7 +40,7 @@ public sealed class FullDiskTests
                     if (error != ErrorCode.None)
                     {
                         Assert.Equal(ErrorCode.KafkaStorageError, error);
-                        full.Add(partition);
+                        rejectedPartitions.Add(partition);
                         break;
                     }
 
@@ -48,7 +48,7 @@ public sealed class FullDiskTests
                 }
             }
 
-            Assert.NotEmpty(full);
+            Assert.NotEmpty(rejectedPartitions);
             node.AwaitOutput("No space left");
             for (var partition = 0; partition < Partitions; partition++)
             {
@@ -63,12 +63,12 @@ public sealed class FullDiskTests
         node.Kill();
         disk.Free();
         node.Start("--data", directories);
-        using var later = new WireClient("127.0.0.1", node.Port);
-        later.AwaitLeaders(Topic, Partitions);
+        using var clientAfterRestart = new WireClient("127.0.0.1", node.Port);
+        clientAfterRestart.AwaitLeaders(Topic, Partitions);
         for (var partition = 0; partition < Partitions; partition++)
         {
-            Assert.InRange(EndOffset(later, partition), acknowledged[partition], acknowledged[partition] + 1);
-            Assert.Equal(ErrorCode.None, Produce(later, partition));
+            Assert.InRange(EndOffset(clientAfterRestart, partition), acknowledged[partition], acknowledged[partition] + 1);
+            Assert.Equal(ErrorCode.None, Produce(clientAfterRestart, partition));
         }
     }
 
@@ -193,17 +193,17 @@ public sealed class FullDiskTests
         SmallDisk[] disks = [.. Enumerable.Range(0, RealCluster.Replicas).Select(_ => new SmallDisk(megabytes: 40))];
         try
         {
-            // Only the disk is to cost the leader its place, and no pause of the machine.
+            // The long session timeout ensures that only the full disk, not a machine pause, changes the leader.
             using var cluster = new RealCluster(disks: disks, settings: ["broker.session.timeout.ms=120000"]).Start();
-            // Chance decides which half of a node's replicas lies on its small disk, and a leader has to be among them.
+            // A random half of a node's replicas is on its small disk. Use enough partitions to include a leader.
             cluster.CreateTopic(Topic, Partitions * 4);
             cluster.WaitUntilAllInSync(Topic);
             // The nodes create the folders after they know of the topic.
-            var led = cluster.Describe(Topic)
+            var partitionLeaders = cluster.Describe(Topic)
                 .Select(state => (Partition: state.PartitionIndex, Leader: state.LeaderId))
                 .ToList();
-            Wait.Until(() => led.Exists(IsOnSmallDisk));
-            var (partition, leader) = led.Find(IsOnSmallDisk);
+            Wait.Until(() => partitionLeaders.Exists(IsOnSmallDisk));
+            var (partition, leader) = partitionLeaders.Find(IsOnSmallDisk);
             using (var client = new WireClient("127.0.0.1", cluster.Node(leader).Port))
             {
                 Wait.Until(() => Produce(client, partition) == ErrorCode.None);

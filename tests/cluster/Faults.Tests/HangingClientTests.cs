@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>A client that hangs in its own library is not the cluster's fault. One that gets no response is.</summary>
+/// <summary>Tests that a client hanging in its own library isn't blamed on the cluster, but a starved one is.</summary>
 public sealed class HangingClientTests
 {
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(200);
@@ -34,9 +34,9 @@ public sealed class HangingClientTests
         using var release = new ManualResetEventSlim();
         using var consumer = new Scripted(at: 5, release);
         consumer.Start();
-        using var other = Assert.IsType<Scripted>(consumer.Finish([7], Soon, Soon));
-        other.Start();
-        Assert.Equal(5, other.At);
+        using var successor = Assert.IsType<Scripted>(consumer.Finish([7], Soon, Soon));
+        successor.Start();
+        Assert.Equal(5, successor.At);
         release.Set();
     }
 
@@ -49,7 +49,7 @@ public sealed class HangingClientTests
         Assert.Contains("at 5", reported.Message);
     }
 
-    /// <param name="release">Until then it does not end; null: it ends when it is asked to.</param>
+    /// <param name="release">The consumer hangs until this is set. If null, it stops on request.</param>
     private sealed class Scripted(long at, ManualResetEventSlim? release = null) : LoadConsumer("the reader")
     {
         public long At { get; } = at;

@@ -15,7 +15,7 @@ public sealed class NodeNetworkTests
             Assert.NotEqual(first.LauncherOf(1), second.LauncherOf(1));
         }
 
-        // Only what is there can be cut.
+        // Cutting a link would fail if disposing the second network had removed the first.
         first.Cut(1, NodeNetwork.Clients);
         first.Heal();
     }

@@ -3,7 +3,7 @@ using Milena.Faults.Kinds;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>What each fault is charged with, and how it is printed.</summary>
+/// <summary>Tests how gaps and violations are attributed to faults and printed.</summary>
 public sealed class OutcomeTests
 {
     private static readonly FaultKind Killed =
@@ -64,7 +64,7 @@ public sealed class OutcomeTests
 
     private static Violation Lost(double at) => new(ViolationKind.Lost, 0, Seconds(at), "");
 
-    /// <summary>Each partition takes a record every second, but for some.</summary>
+    /// <summary>Creates two histories with one acknowledgement per second, except for a few gaps.</summary>
     private static PartitionHistory[] CreateHistories()
     {
         var histories = new[] { new PartitionHistory(partition: 0), new PartitionHistory(partition: 1) };

@@ -12,9 +12,9 @@ public sealed class PlacedListTests
             number % 3 == 0 ? Placed.Unknown : (1L << 40) + number, new Value(number % 7, long.MaxValue - number),
             TimeSpan.FromMilliseconds(number)))];
         var list = new PlacedList();
-        foreach (var otherPlaced in placed)
+        foreach (var entry in placed)
         {
-            list.Add(otherPlaced with { At = otherPlaced.At + TimeSpan.FromMicroseconds(400) });
+            list.Add(entry with { At = entry.At + TimeSpan.FromMicroseconds(400) });
         }
 
         Assert.Equal(placed.Length, list.Count);
@@ -29,9 +29,9 @@ public sealed class PlacedListTests
             new Value(number / 37 % 3, number + (number / 59)),
             TimeSpan.FromMilliseconds(number / 23)))];
         var list = new PlacedList();
-        foreach (var otherPlaced in placed)
+        foreach (var entry in placed)
         {
-            list.Add(otherPlaced);
+            list.Add(entry);
         }
 
         Assert.Equal(placed.Length, list.Count);

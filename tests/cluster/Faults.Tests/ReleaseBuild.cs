@@ -19,7 +19,7 @@ internal sealed partial class ReleaseBuild : IDisposable
     {
     }
 
-    /// <summary>By version.</summary>
+    /// <summary>Gets the commit of each release, keyed by version.</summary>
     public static IReadOnlyDictionary<string, string> Commits { get; } = Row()
         .Matches(File.ReadAllText(Checkout.PathOf("docs/reference/releases.md")))
         .ToDictionary(row => row.Groups["version"].Value, row => row.Groups["commit"].Value);

@@ -61,7 +61,7 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         load.WaitForMore();
         await using var client = MilenaClient.Connect(cluster.Bootstrap);
         using var ending = new CancellationTokenSource();
-        var user = AddUserAsync(client, ending.Token);
+        var addUserTask = AddUserAsync(client, ending.Token);
         var script = ExternalProgram.Run(
             Checkout.PathOf("deploy", "scripts", "rolling-upgrade.sh"), release.Program, NodeProcess.Program);
         output.WriteLine(script.Output);
@@ -70,7 +70,7 @@ public sealed partial class RollingUpgradeTests(ITestOutputHelper output)
         {
             script.EnsureSuccess();
             Assert.Equal(cluster.Ids.Count, replaced.Count);
-            await user.InTime();
+            await addUserTask.InTime();
             load.WaitForMore();
             load.StopAndCheck();
         }

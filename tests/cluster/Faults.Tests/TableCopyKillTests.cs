@@ -83,7 +83,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
             ChangeRows();
             if (kill < Kills)
             {
-                // The node dies somewhere on the way of the last changes, and misses the next.
+                // Kill the node while the last changes are in flight, and make more changes while it's down.
                 await Task.Delay(random.Next(600));
                 node.Kill();
                 ChangeRows();

@@ -6,8 +6,8 @@ using Milena.Support;
 namespace Milena.Faults.Tests;
 
 /// <summary>
-/// What an application does while the nodes under it are replaced: it writes records, reads them in a group, and keeps
-/// what the cluster has promised.
+/// Simulates an application during a rolling upgrade. It produces records, consumes them in a group, and tracks
+/// acknowledged records and commits.
 /// </summary>
 internal sealed class UpgradeLoad : IDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class UpgradeLoad : IDisposable
     private readonly Task<List<TopicPartitionOffset>> _reader;
     private long _committed;
 
-    // A campaign sees to it that the librdkafka of the package is loaded, and not an older one of the system.
+    // Campaign's static constructor loads the packaged librdkafka rather than an older system version.
     static UpgradeLoad() => RuntimeHelpers.RunClassConstructor(typeof(Campaign).TypeHandle);
 
     public UpgradeLoad(string bootstrap)
@@ -101,7 +101,7 @@ internal sealed class UpgradeLoad : IDisposable
     public void Dispose()
     {
         _stop.Cancel();
-        // Without their exceptions, which would hide that of the test.
+        // WaitAny doesn't rethrow task exceptions, which would hide the test's own exception.
         Task.WaitAny([Task.WhenAll(_writer, _reader)], Wait.Timeout);
         _stop.Dispose();
     }
@@ -156,7 +156,7 @@ internal sealed class UpgradeLoad : IDisposable
                 AutoOffsetReset = AutoOffsetReset.Earliest
             }).Build();
         consumer.Subscribe(Topic);
-        var kept = new Dictionary<TopicPartition, TopicPartitionOffset>();
+        var committedOffsets = new Dictionary<TopicPartition, TopicPartitionOffset>();
         var read = 0;
         while (!_stop.IsCancellationRequested)
         {
@@ -166,28 +166,28 @@ internal sealed class UpgradeLoad : IDisposable
             }
 
             read++;
-            if (read % 100 == 0 && TryCommit(consumer, kept))
+            if (read % 100 == 0 && TryCommit(consumer, committedOffsets))
             {
                 Interlocked.Exchange(ref _committed, read);
             }
         }
 
-        Wait.Until(() => TryCommit(consumer, kept), () => "the last offsets are committed");
+        Wait.Until(() => TryCommit(consumer, committedOffsets), () => "the last offsets are committed");
         consumer.Close();
-        return [.. kept.Values];
+        return [.. committedOffsets.Values];
     }
 
     /// <summary>Commits what was read since the last time.</summary>
-    /// <returns>False where the cluster did not say that it has the offsets: the coordinator moves.</returns>
+    /// <returns>False if the commit wasn't acknowledged because the coordinator is moving.</returns>
     private static bool TryCommit(
-        IConsumer<Ignore, long> consumer, Dictionary<TopicPartition, TopicPartitionOffset> kept)
+        IConsumer<Ignore, long> consumer, Dictionary<TopicPartition, TopicPartitionOffset> committedOffsets)
     {
         try
         {
             // Partitions without anything new have no offset in the response.
             foreach (var offset in consumer.Commit().Where(partitionOffset => partitionOffset.Offset != Offset.Unset))
             {
-                kept[offset.TopicPartition] = offset;
+                committedOffsets[offset.TopicPartition] = offset;
             }
 
             return true;

@@ -15,12 +15,12 @@ using Milena.Faults.Transactions;
 
 namespace Milena.Faults;
 
-/// <summary>Starts nodes and load, inflicts faults one after another, and checks at the end what is there.</summary>
+/// <summary>Starts a cluster under load, injects faults one at a time, and then verifies the stored data.</summary>
 public sealed class Campaign
 {
     private const string Topic = "load";
 
-    /// <summary>Time in peace before each fault, so that the silence of one is not counted for another.</summary>
+    /// <summary>The pause before each fault, so that one fault's outage isn't attributed to the next.</summary>
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(2);
 
     private readonly FaultsOptions _options;
@@ -30,7 +30,7 @@ public sealed class Campaign
     private readonly PartitionHistory[] _histories;
     private readonly List<Violation> _reportedViolations = [];
 
-    // Before the first client: afterwards it is too late.
+    // The native library must be loaded before the first client is created.
     static Campaign() => NativeClient.Load();
 
     private Campaign(FaultsOptions options, TextWriter output, CancellationToken cancelled)
@@ -55,20 +55,20 @@ public sealed class Campaign
         using var dependencies = new Dependencies(_options.Nodes);
         var kinds = dependencies.Choose(_options, _output.WriteLine);
         using var logs = new CampaignLogs(_options.Logs, _options.Nodes);
-        // Only where one is to be filled: small as they are, much load would fill them unasked.
+        // Use the small disks only if a fault fills one. Otherwise, heavy load could fill them unintentionally.
         var disks = kinds.Any(kind => kind.Needs == Needs.Disks) ? dependencies.Disks : null;
         var hasRegistries = kinds.Any(kind => kind.Needs == Needs.Registries);
-        var damages = kinds.Intersect(DamageFaults.All).Any();
+        var hasDamageFaults = kinds.Intersect(DamageFaults.All).Any();
         var powerCutDisks = kinds.Any(kind => kind.Needs == Needs.PowerCuts) ? dependencies.PowerCutDisks : null;
-        IReadOnlyList<string> settings = [.. damages ? DamageFaults.Settings : [], .. _options.Settings];
+        IReadOnlyList<string> settings = [.. hasDamageFaults ? DamageFaults.Settings : [], .. _options.Settings];
         using var cluster = new RealCluster(
             _options.Nodes, dependencies.Network, disks, dependencies.Clocks, logs.Node, settings, _options.From,
-            hasRegistries, health: damages,
+            hasRegistries, health: hasDamageFaults,
             powerCutDisks);
         cluster.Start();
         cluster.CreateTopic(Topic, _options.Partitions);
         var idle = new IdlePartitions(cluster, _options.IdlePartitions, Print);
-        using var watch = _options.Logs is null ? null : new ClusterMonitor(cluster, Topic, _options.Logs);
+        using var monitor = _options.Logs is null ? null : new ClusterMonitor(cluster, Topic, _options.Logs);
         using var load = new LoadOnTopic(new LoadSettings(
             cluster.Bootstrap, Topic, _options.Acks, _options.Writers, _options.Rate, _options.ValueBytes, _histories,
             _clock, Print, logs.Writer,
@@ -100,15 +100,15 @@ public sealed class Campaign
             ReportViolation(ViolationKind.Unavailable, -1, problem);
         }
 
-        var ofKeys = keys?.Finish(Print) ?? [];
+        var keyViolations = keys?.Finish(Print) ?? [];
         if (schedules is not null)
         {
             schedules.Finish();
             Print($"{schedules.Delivered} schedules delivered, at most {schedules.MaxLateness.TotalSeconds:F1} s late");
         }
 
-        var notCopied = copying.Finish(_histories);
-        var ofTransactions = transactions?.Finish(
+        var copyViolations = copying.Finish(_histories);
+        var transactionViolations = transactions?.Finish(
             [.. _histories.Select(history => history.Acknowledged.Max(placed => placed.Offset))])
             ?? [];
         if (transactions is not null)
@@ -118,19 +118,20 @@ public sealed class Campaign
         }
 
         cluster.WaitUntilAllInSync(Topic);
-        if (damages)
+        if (hasDamageFaults)
         {
             AuditReplicas(cluster);
         }
 
+        // Stop the nodes and compare their log files with what the clients observed.
         var replicas = cluster.Describe(Topic).Select(partition => partition.ReplicaNodes).ToList();
         Parallel.ForEach(cluster.Nodes, node => node.Stop());
         List<Violation> violations =
         [
             .. _reportedViolations,
-            .. ofKeys,
-            .. notCopied,
-            .. ofTransactions,
+            .. keyViolations,
+            .. copyViolations,
+            .. transactionViolations,
             .. load.CommitViolations,
             .. remade.IsValueCreated ? remade.Value.CommitViolations : [],
             .. _histories.SelectMany(
@@ -174,7 +175,7 @@ public sealed class Campaign
         TransactionLoad? transactions)
     {
         var random = new Random(_options.Seed);
-        var deck = new Queue<FaultKind>();
+        var pendingKinds = new Queue<FaultKind>();
         var faults = new List<Inflicted>();
         var targets = new DamageTargets(Topic, random);
         var idleGroups = new IdleGroups(load.Settings);
@@ -184,27 +185,27 @@ public sealed class Campaign
         {
             _cancelled.ThrowIfCancellationRequested();
             Scene.Hold(QuietPeriod);
-            if (deck.Count == 0)
+            if (pendingKinds.Count == 0)
             {
-                // In turns: each kind comes before any comes again.
-                deck = new(kinds.OrderBy(_ => random.Next()));
+                // Every kind runs once, in random order, before any kind repeats.
+                pendingKinds = new(kinds.OrderBy(_ => random.Next()));
             }
 
-            faults.Add(Inflict(cluster, deck.Dequeue(), random));
+            faults.Add(Inflict(cluster, pendingKinds.Dequeue(), random));
             load.CheckAgain();
         }
         while (faults.Count < _options.MinFaults || _clock.Elapsed - began < TimeSpan.FromSeconds(_options.Seconds));
 
         return faults;
 
-        Inflicted Inflict(RealCluster nodes, FaultKind kind, Random dice)
+        Inflicted Inflict(RealCluster nodes, FaultKind kind, Random faultRandom)
         {
-            var what = "";
+            var description = "";
             var from = _clock.Elapsed;
             string[] keyTopics = keys is null ? [] : [KeyLoad.Topic];
             string[] scheduleTopics = _options.Schedules == 0 ? [] : [ScheduleLoad.Topic];
             var scene = new Scene(
-                nodes, Topic, _options.Partitions, _options.Acks, dice, remade, registries, copying,
+                nodes, Topic, _options.Partitions, _options.Acks, faultRandom, remade, registries, copying,
                 () => _histories.Sum(history => (long)history.AcknowledgedCount), Begin, ReportViolation)
             {
                 Load = load.Settings,
@@ -234,16 +235,16 @@ public sealed class Campaign
             registries.Check();
             transactions?.WaitForMore();
 
-            var inflicted = new Inflicted(kind, what, from, _clock.Elapsed);
+            var inflicted = new Inflicted(kind, description, from, _clock.Elapsed);
             Print(
                 $"  {Report.Silences(Outcome.Of([inflicted], _histories, load.Commits.AcknowledgedAt(), [])[0], DateTime.UtcNow - _clock.Elapsed)}");
             return inflicted;
 
-            void Begin(string said)
+            void Begin(string faultDescription)
             {
-                what = said;
+                description = faultDescription;
                 from = _clock.Elapsed;
-                Print($"{kind.Name}: {said}");
+                Print($"{kind.Name}: {faultDescription}");
             }
         }
     }

@@ -24,7 +24,7 @@ internal sealed class CampaignLogs(string? folder, int nodes) : IDisposable
     public void Writer(string line) => WriteTo(_writers, line);
 
     /// <summary>Copies the replicas of some partitions.</summary>
-    /// <param name="replicas">The nodes that hold a partition's.</param>
+    /// <param name="replicas">Returns the IDs of the nodes that host a partition.</param>
     public void Keep(
         RealCluster cluster, string topic, IEnumerable<int> partitions, Func<int, IEnumerable<int>> replicas)
     {

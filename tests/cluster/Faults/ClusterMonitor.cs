@@ -4,8 +4,7 @@ using Milena.Faults.Nodes;
 namespace Milena.Faults;
 
 /// <summary>
-/// Asks each node again and again who leads what, and writes a line whenever a partition is not what that node said
-/// before.
+/// Polls each node for partition leaders, and logs a line whenever a node's view of a partition changes.
 /// </summary>
 internal sealed class ClusterMonitor : IDisposable
 {

@@ -4,7 +4,7 @@ using Milena.Faults.Nodes;
 namespace Milena.Faults;
 
 /// <summary>
-/// What of this machine a campaign can use: a network, disks and clocks of the nodes' own, where that is permitted.
+/// Provides a separate network, disk, and clock for each node, as far as this machine permits.
 /// </summary>
 internal sealed class Dependencies : IDisposable
 {
@@ -53,9 +53,9 @@ internal sealed class Dependencies : IDisposable
     public List<PowerCutDisk> PowerCutDisks { get; } = [];
 
     /// <summary>
-    /// The kinds that the user wants and this machine can do; says which others it leaves out, and why.
+    /// Returns the requested fault kinds that this machine supports, and prints why any others are skipped.
     /// </summary>
-    /// <exception cref="FaultsException">None is left.</exception>
+    /// <exception cref="FaultsException">None of the requested kinds is supported.</exception>
     public IReadOnlyList<FaultKind> Choose(FaultsOptions options, Action<string> print)
     {
         if (options.From is null)

@@ -1,7 +1,7 @@
 namespace Milena.Faults;
 
 /// <summary>
-/// Why nothing was tried: bad arguments, or a machine that cannot do what was asked for. One line for the user.
+/// Reports invalid arguments or an unsupported machine before any fault is injected. The message is a single line.
 /// </summary>
 public sealed class FaultsException(string message) : Exception(message)
 {

@@ -5,7 +5,7 @@ using Milena.Faults.Nodes;
 
 namespace Milena.Faults;
 
-/// <summary>What the user typed.</summary>
+/// <summary>The command-line options of the faults tool.</summary>
 public sealed record FaultsOptions
 {
     private const int MaxNodes = 9;
@@ -26,12 +26,12 @@ public sealed record FaultsOptions
 
     public int Nodes { get; init; } = RealCluster.Replicas;
 
-    /// <summary>-1 is all.</summary>
+    /// <summary>Gets the producers' acks setting, where -1 means all.</summary>
     public int Acks { get; init; } = -1;
 
     public int Partitions { get; init; } = 6;
 
-    /// <summary>That nobody writes to, beside the topic under load.</summary>
+    /// <summary>Gets the number of additional partitions that receive no writes.</summary>
     public int IdlePartitions { get; init; }
 
     public int Writers { get; init; } = 3;
@@ -60,7 +60,7 @@ public sealed record FaultsOptions
     /// <summary>A folder for the nodes' log output; null: it is not kept.</summary>
     public string? Logs { get; init; }
 
-    /// <summary>The program of another build, which all nodes begin as; null: there is none.</summary>
+    /// <summary>Gets the executable of another build that all nodes start with, or null to use this build.</summary>
     public string? From { get; init; }
 
     /// <summary>KEY=VALUE, for all nodes.</summary>
@@ -72,7 +72,7 @@ public sealed record FaultsOptions
     /// <summary>Whether a mirror's source is one broker of Apache Kafka; else it is three nodes of Milena.</summary>
     public bool SourceIsKafka { get; init; } = true;
 
-    /// <summary>How many a mirror copies, where it is compared or measured.</summary>
+    /// <summary>Gets the number of records to mirror in the comparison and speed trials.</summary>
     public int Records { get; init; } = 200_000;
 
     public bool Help { get; init; }

@@ -5,8 +5,7 @@ using Milena.Faults.Nodes;
 namespace Milena.Faults;
 
 /// <summary>
-/// Partitions with three replicas that nobody writes to: they make a cluster big, and its faults are measured on the
-/// topic beside them.
+/// Enlarges a cluster with idle partitions of three replicas each. Faults are still measured on the load topic.
 /// </summary>
 internal sealed class IdlePartitions
 {
@@ -39,7 +38,7 @@ internal sealed class IdlePartitions
         }
     }
 
-    /// <exception cref="TimeoutException">They are not.</exception>
+    /// <exception cref="TimeoutException">The replicas didn't get in sync in time.</exception>
     public void WaitUntilAllInSync() => _topics.ForEach(_cluster.WaitUntilAllInSync);
 
     private void CreateIdleTopics(int count)
@@ -48,8 +47,8 @@ internal sealed class IdlePartitions
         {
             _topics.Add(string.Create(CultureInfo.InvariantCulture, $"idle-{_topics.Count}"));
             _cluster.CreateTopic(_topics[^1], Math.Min(PerTopic, count - made));
-            // A busy machine may lose a broker over it for a moment, and a cluster of two takes no topic of three
-            // replicas.
+            // On a busy machine, creating a topic can briefly drop a broker, and two brokers would reject the next
+            // topic with three replicas.
             _cluster.WaitUntilAllInSync(_topics[^1]);
         }
     }

@@ -5,15 +5,15 @@ namespace Milena.Faults;
 
 /// <summary>One fault that was inflicted, and when; times since the campaign began.</summary>
 /// <param name="To">When all replicas were in sync again.</param>
-/// <param name="What">Whom it met.</param>
+/// <param name="What">A description of the fault's target.</param>
 public sealed record Inflicted(FaultKind Kind, string What, TimeSpan From, TimeSpan To);
 
-/// <summary>What a fault cost.</summary>
-/// <param name="Acknowledged">Records acknowledged while it lasted.</param>
-/// <param name="Silence">In the cluster as a whole.</param>
-/// <param name="WorstPartition">The one that was silent for longest.</param>
-/// <param name="WorstSilence">In that partition.</param>
-/// <param name="WithoutCommit">While a group could not commit.</param>
+/// <summary>The measured impact of a fault.</summary>
+/// <param name="Acknowledged">The number of records acknowledged during the fault.</param>
+/// <param name="Silence">The longest gap between acknowledgements in the whole cluster.</param>
+/// <param name="WorstPartition">The partition with the longest gap.</param>
+/// <param name="WorstSilence">The longest gap in that partition.</param>
+/// <param name="WithoutCommit">The longest time during which a group couldn't commit.</param>
 public sealed record Outcome(
     Inflicted Fault,
     int Acknowledged,
@@ -32,13 +32,13 @@ public sealed record Outcome(
         IReadOnlyList<Inflicted> faults, IReadOnlyList<PartitionHistory> histories, IReadOnlyList<TimeSpan> commits,
         IReadOnlyList<Violation> violations)
     {
-        var ofEach = histories.Select(history => history.AcknowledgedAt().Order().ToList()).ToList();
-        var all = ofEach.SelectMany(times => times).Order().ToList();
+        var timesByPartition = histories.Select(history => history.AcknowledgedAt().Order().ToList()).ToList();
+        var all = timesByPartition.SelectMany(times => times).Order().ToList();
         return [.. faults.Select((fault, index) =>
         {
             var until = index + 1 < faults.Count ? faults[index + 1].From : TimeSpan.MaxValue;
             var since = index == 0 ? TimeSpan.MinValue : fault.From;
-            var (partition, worst) = ofEach.Select(times => Checking.Silence.Longest(times, fault.From, fault.To))
+            var (partition, worst) = timesByPartition.Select(times => Checking.Silence.Longest(times, fault.From, fault.To))
                 .Index()
                 .MaxBy(entry => entry.Item.Length);
             return new Outcome(
@@ -56,7 +56,7 @@ public sealed record Outcome(
     }
 }
 
-/// <summary>What a campaign came to.</summary>
+/// <summary>The results of a campaign.</summary>
 /// <param name="Restarts">Producers that had to restart after a fatal error.</param>
 /// <param name="NewEpochs">
 /// How often a producer asked for a new epoch, in which it sends again whatever it has no response for: a record that

@@ -19,9 +19,9 @@ try
     using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, StopOrderly);
     if (options.Mirror is not null)
     {
-        var wrong = await MirrorTrials.RunAsync(options, Console.Out, stop.Token);
-        Console.WriteLine(string.Join('\n', [.. wrong.Take(ShownViolations), $"{wrong.Count} violations"]));
-        return wrong.Count == 0 ? 0 : Failed;
+        var violations = await MirrorTrials.RunAsync(options, Console.Out, stop.Token);
+        Console.WriteLine(string.Join('\n', [.. violations.Take(ShownViolations), $"{violations.Count} violations"]));
+        return violations.Count == 0 ? 0 : Failed;
     }
 
     Console.WriteLine(
@@ -30,7 +30,7 @@ try
     Report.Write(result, Console.Out);
     return result.Violations.Count == 0 ? 0 : Failed;
 
-    // Nodes, disks and links are taken away on the way out.
+    // Cancel instead of exiting, so that nodes, disks, and network links are cleaned up.
     void StopOrderly(PosixSignalContext signal)
     {
         signal.Cancel = true;

@@ -4,7 +4,7 @@ using Milena.Faults.Kinds;
 
 namespace Milena.Faults;
 
-/// <summary>Prints what a campaign came to, for somebody who was not there.</summary>
+/// <summary>Prints the results of a campaign.</summary>
 public static class Report
 {
     private const int MaxViolations = 30;
@@ -56,13 +56,13 @@ public static class Report
 
     private static string FormatRow(FaultKind kind, IReadOnlyList<Outcome> outcomes)
     {
-        var anywhere = outcomes.Select(outcome => outcome.Silence.Length).ToList();
-        var worst = outcomes.Select(outcome => outcome.WorstSilence.Length).ToList();
-        var commits = outcomes.Select(outcome => outcome.WithoutCommit.Length).ToList();
+        var clusterGaps = outcomes.Select(outcome => outcome.Silence.Length).ToList();
+        var worstPartitionGaps = outcomes.Select(outcome => outcome.WorstSilence.Length).ToList();
+        var commitGaps = outcomes.Select(outcome => outcome.WithoutCommit.Length).ToList();
         var violations = outcomes.SelectMany(outcome => outcome.Violations).ToList();
         var lost = violations.Count(violation => violation.Kind == ViolationKind.Lost);
         var duplicated = violations.Count(violation => violation.Kind == ViolationKind.Duplicated);
-        var (ofAll, ofEach) = kind.Bar is { OfEach: true } ? ((Bar?)null, kind.Bar) : (kind.Bar, (Bar?)null);
+        var (clusterLimit, partitionLimit) = kind.Bar is { OfEach: true } ? ((Bar?)null, kind.Bar) : (kind.Bar, (Bar?)null);
         return FormatLine([
             kind.Name,
             FormatValue(outcomes.Count),
@@ -70,10 +70,10 @@ public static class Report
             FormatValue(lost),
             FormatValue(duplicated),
             FormatValue(violations.Count - lost - duplicated),
-            .. FormatPercentiles(anywhere, ofAll),
-            .. FormatPercentiles(worst, ofEach),
-            FormatTime(Silence.Percentile(commits, 0.5), null),
-            FormatTime(commits.Max(), null),
+            .. FormatPercentiles(clusterGaps, clusterLimit),
+            .. FormatPercentiles(worstPartitionGaps, partitionLimit),
+            FormatTime(Silence.Percentile(commitGaps, 0.5), null),
+            FormatTime(commitGaps.Max(), null),
             BarText(kind.Bar)]);
     }
 

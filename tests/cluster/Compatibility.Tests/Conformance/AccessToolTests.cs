@@ -2,7 +2,7 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Kafka's own tools for users, access rules and quotas, as their manuals use them.</summary>
+/// <summary>Runs Kafka's command-line tools for users, ACLs and quotas with their documented arguments.</summary>
 [Trait("Set", "Full")]
 public sealed class AccessToolTests : IDisposable
 {

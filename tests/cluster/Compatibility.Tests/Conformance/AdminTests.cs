@@ -61,6 +61,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
             using var hostile = new System.Net.Sockets.TcpClient("127.0.0.1", _node.Port);
             var bytes = new byte[random.Next(4, 400)];
             random.NextBytes(bytes);
+            // The first four bytes are the frame length. Alternate between a huge length and a plausible one.
             bytes[0] = (byte)(round % 2 == 0 ? 0x7F : 0);
             bytes[1] = 0;
             var stream = hostile.GetStream();
@@ -115,6 +116,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         DescribeConfigsResponse.DescribeConfigsResult Describe(params string[]? names) =>
             ((DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
             {
+                // Resource type 4 is a broker.
                 Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = names?.ToList() }],
             })!).Results[0];
         var all = Describe(null).Configs;
@@ -137,8 +139,8 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         Assert.Equal(
             [ErrorCode.ElectionNotNeeded, ErrorCode.UnknownTopicOrPartition],
             results.Select(result => result.ErrorCode));
-        var left = client.Ask(ApiKey.UnregisterBroker, 0, new UnregisterBrokerRequest { BrokerId = 7 });
-        Assert.Equal(ErrorCode.BrokerIdNotRegistered, Assert.IsType<UnregisterBrokerResponse>(left).ErrorCode);
+        var unregistered = client.Ask(ApiKey.UnregisterBroker, 0, new UnregisterBrokerRequest { BrokerId = 7 });
+        Assert.Equal(ErrorCode.BrokerIdNotRegistered, Assert.IsType<UnregisterBrokerResponse>(unregistered).ErrorCode);
     }
 
     [Fact]
@@ -165,7 +167,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
             ErrorCode.None, Assert.Single(Assert.IsType<IncrementalAlterConfigsResponse>(altered).Responses).ErrorCode);
     }
 
-    /// <summary>Says that no more will come, unless the node has closed the connection already.</summary>
+    /// <summary>Shuts down the sending side, unless the node has already closed the connection.</summary>
     private static void HangUp(System.Net.Sockets.TcpClient client)
     {
         try
@@ -178,7 +180,7 @@ public sealed class AdminTests(SharedNode started) : IClassFixture<SharedNode>
         }
     }
 
-    /// <summary>Closed in order, or reset because bytes were left unread: both are an end.</summary>
+    /// <summary>True after a graceful close, and also after a reset, which occurs if the node left bytes unread.</summary>
     private static bool IsClosed(System.Net.Sockets.NetworkStream stream)
     {
         try

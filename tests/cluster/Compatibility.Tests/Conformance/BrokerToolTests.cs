@@ -18,17 +18,17 @@ public sealed class BrokerToolTests : IDisposable
         Skip.IfNot(TestProfile.IsNightly, "it starts Java many times; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();
         var port = FreePorts.One();
-        var added = $"127.0.0.1:{port}";
+        var newListener = $"127.0.0.1:{port}";
         _node.Start();
         RunConfigCommand(_node.Address, "broker-loggers", "--alter", "--add-config", "Milena.Network=DEBUG");
         RunConfigCommand(
             _node.Address, "brokers", "--alter", "--add-config",
-            $"listeners=[PLAINTEXT://{_node.Address},EXTRA://{added}],listener.security.protocol.map=[PLAINTEXT:PLAINTEXT,EXTRA:PLAINTEXT]");
-        var levels = RunConfigCommand(added, "broker-loggers", "--describe");
+            $"listeners=[PLAINTEXT://{_node.Address},EXTRA://{newListener}],listener.security.protocol.map=[PLAINTEXT:PLAINTEXT,EXTRA:PLAINTEXT]");
+        var levels = RunConfigCommand(newListener, "broker-loggers", "--describe");
         Assert.Contains("Milena.Network=DEBUG", levels);
         Assert.Contains("root=INFO", levels);
 
-        // The broker logs at the debug level that it closes a client's connection.
+        // Removing the listener closes this connection, which the broker logs at the debug level enabled above.
         using (new WireClient("127.0.0.1", port))
         {
             RunConfigCommand(

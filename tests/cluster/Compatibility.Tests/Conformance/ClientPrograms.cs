@@ -13,27 +13,27 @@ public static class ClientPrograms
 {
     private static readonly ConcurrentDictionary<string, Lazy<string[]>> Built = new();
 
-    /// <summary>What users of Kafka run today, by the name of the library.</summary>
+    /// <summary>The Kafka client libraries under test.</summary>
     public static readonly string[] All =
     [
         "confluent-python", "kafka-python", "kafkajs", "confluent-go", "sarama", "java", "confluent-dotnet",
         "milena-client"
     ];
 
-    /// <summary>Those whose key partitioner is, or can be set to, the Java client's murmur2.</summary>
+    /// <summary>The clients whose key partitioner is, or can be set to, the Java client's murmur2.</summary>
     public static readonly string[] Murmur2 =
     [
         "confluent-python", "kafka-python", "kafkajs", "confluent-go", "java", "confluent-dotnet", "milena-client"
     ];
 
-    /// <summary>Clients of a schema registry; they have the commands for orders.</summary>
+    /// <summary>The schema registry clients. They implement the commands that write and read sample orders.</summary>
     public static readonly string[] WithSchemas =
         ["schemas-dotnet", "schemas-python", "schemas-javascript", "schemas-kafkajs"];
 
     private static string Sources => Path.Combine(AppContext.BaseDirectory, "Conformance", "Programs");
 
-    /// <summary>Runs a command of a client to its end.</summary>
-    /// <returns>The lines that it printed.</returns>
+    /// <summary>Runs a command of a client program and waits for the program to exit.</summary>
+    /// <returns>The lines of its standard output.</returns>
     public static string[] Run(string client, params string[] arguments)
     {
         var command = CommandOf(client);
@@ -47,12 +47,12 @@ public static class ClientPrograms
 
     /// <summary>As <see cref="Start"/>, for a member of a group.</summary>
     /// <param name="protocol">
-    /// Of the group: <c>classic</c>, or <c>cooperative</c> or <c>consumer</c> (KIP-848) where the client knows them.
+    /// The group protocol: <c>classic</c>, or if the client supports it, <c>cooperative</c> or <c>consumer</c> (KIP-848).
     /// </param>
     public static Process StartInGroup(string client, string protocol, params string[] arguments) =>
         Process.Start(StartInfoInGroup(client, protocol, arguments))!;
 
-    /// <summary>What <see cref="StartInGroup"/> starts.</summary>
+    /// <summary>Creates the start info for <see cref="StartInGroup"/>.</summary>
     public static ProcessStartInfo StartInfoInGroup(string client, string protocol, params string[] arguments)
     {
         var command = CommandOf(client);
@@ -65,7 +65,7 @@ public static class ClientPrograms
         return start;
     }
 
-    /// <summary>Builds a Go program of Debian's packages.</summary>
+    /// <summary>Builds a Go program against the libraries from Debian's packages, and returns its path.</summary>
     public static string BuildGo(string source)
     {
         Clients.Need(
@@ -75,7 +75,7 @@ public static class ClientPrograms
         var build = new ProcessStartInfo("go", ["build", "-ldflags=-s -w", "-o", program, source]);
         build.Environment["GO111MODULE"] = "off";
         build.Environment["GOPATH"] = "/usr/share/gocode";
-        // With an empty cache it compiles the client library too, beside other tests.
+        // Allow extra time: with an empty cache, Go also compiles the client library while other tests are running.
         ExternalProgram.Run(build, timeout: 3 * Wait.Timeout).EnsureSuccess();
         return program;
     }
@@ -125,8 +125,8 @@ public static class ClientPrograms
     private static void NeedProtoc() => Clients.Need("protoc", "apt-get install protobuf-compiler");
 
     /// <summary>
-    /// Installs what the folder's lock file names, unless an earlier run has done so, and gives the command of one of
-    /// its programs.
+    /// Installs the npm packages from the folder's lock file, unless they are up to date. Returns the command line that
+    /// runs the program.
     /// </summary>
     private static string[] InstallNode(string folder, string program)
     {
@@ -152,17 +152,17 @@ public static class ClientPrograms
     }
 
     /// <summary>
-    /// The lock files name no registry, so that any mirror serves them. Without an address, npm would first download
-    /// and parse the list of all versions of each package. It still checks the files against the lock file's hashes.
+    /// Adds a download URL to each package. The lock files have none, so that they work with any mirror, but without a
+    /// URL npm first downloads each package's full version list. npm still verifies the lock file's hashes.
     /// </summary>
     private static void AddDownloadAddresses(string lockFile)
     {
         const string Folder = "node_modules/";
         var registry = Clients.Run("npm", null, ["config", "get", "registry"]).Trim().TrimEnd('/');
         var content = JsonNode.Parse(File.ReadAllText(lockFile))!;
-        foreach (var (place, package) in content["packages"]!.AsObject().Where(entry => entry.Key.Length > 0))
+        foreach (var (packagePath, package) in content["packages"]!.AsObject().Where(entry => entry.Key.Length > 0))
         {
-            var name = (string?)package!["name"] ?? place.Split(Folder)[^1];
+            var name = (string?)package!["name"] ?? packagePath.Split(Folder)[^1];
             package["resolved"] = $"{registry}/{name}/-/{name.Split('/')[^1]}-{package["version"]}.tgz";
         }
 

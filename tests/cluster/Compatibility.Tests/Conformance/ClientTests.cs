@@ -5,7 +5,7 @@ using Xunit.Sdk;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>One node, to which every client library writes once, in every codec it has.</summary>
+/// <summary>A shared node to which each client library writes one topic per supported codec, on first use.</summary>
 public sealed class WrittenByEveryClient : IDisposable
 {
     public const int Records = 200;
@@ -23,8 +23,7 @@ public sealed class WrittenByEveryClient : IDisposable
                 () => ClientPrograms.Run(name, "produce", Node.Address, name, $"{Records}"))).Value;
 
     /// <summary>
-    /// What the client reads of all that every client wrote, in one run: the fields of each record behind the topic's
-    /// name, by that name.
+    /// Runs the client once to read the topics of all writers. Returns each record's printed fields, grouped by topic.
     /// </summary>
     public ILookup<string, string[]> ReadBy(string client) =>
         _read.GetOrAdd(client, name => new Lazy<ILookup<string, string[]>>(() =>
@@ -35,7 +34,7 @@ public sealed class WrittenByEveryClient : IDisposable
                 .ToLookup(fields => fields[0], fields => fields[1..]);
         })).Value;
 
-    /// <summary>kafkajs has no codec but gzip without further packages, and kafka-python in Debian neither.</summary>
+    /// <summary>Without extra packages, kafkajs and Debian's kafka-python can decompress only gzip.</summary>
     public static bool CanRead(string client, string topic) =>
         client is not ("kafkajs" or "kafka-python") || topic.EndsWith("-none", StringComparison.Ordinal)
             || topic.EndsWith("-gzip", StringComparison.Ordinal);
@@ -51,7 +50,7 @@ public sealed class WrittenByEveryClient : IDisposable
         catch (Exception e)
             when (e is Xunit.SkipException or XunitException or InvalidOperationException or TimeoutException)
         {
-            // The tests of this writer say so; the others go on without it.
+            // This writer's own tests report the failure. The other tests continue without its topics.
             return [];
         }
     }
@@ -104,6 +103,7 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
     public void A_keyed_record_lies_where_the_java_client_puts_it(string writer)
     {
         var topics = written.TopicsOf(writer);
+        // Field 0 is the partition and field 1 the key. Every fifth record has a null key, printed as "-".
         var keyed = topics.SelectMany(topic => written.ReadBy("confluent-dotnet")[topic])
             .Where(fields => fields[1] != "-")
             .ToList();
@@ -134,7 +134,7 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
     }
 }
 
-/// <summary>The Java client's key hash, written down from its definition: what other clients are held to.</summary>
+/// <summary>An independent implementation of the Java client's key hash, as the reference for all clients.</summary>
 internal static class Murmur2
 {
     private const uint Seed = 0x9747b28c;

@@ -4,14 +4,14 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// Outside clients, as a user runs them. One that is missing skips its test on a laptop and fails it in CI.
+/// Runs external client programs. If a program is missing, the test is skipped locally and fails in CI.
 /// </summary>
 internal static class Clients
 {
-    /// <summary>For kcat's option <c>-m</c>. By default it gives up when metadata takes 5 s.</summary>
+    /// <summary>The value for kcat's metadata timeout <c>-m</c>, in seconds. The default of 5 is too short.</summary>
     public static string KcatTimeout { get; } = $"{(int)Wait.Timeout.TotalSeconds}";
 
-    /// <summary>Gives that timeout to each kcat of the lines of bash that follow.</summary>
+    /// <summary>A bash function that passes <see cref="KcatTimeout"/> to every later kcat call in a script.</summary>
     public static string KcatFunction { get; } = $"kcat() {{ command kcat -m {KcatTimeout} \"$@\"; }}";
 
     public static void Need(string program, string hint)
@@ -21,7 +21,7 @@ internal static class Clients
         Need(found, $"{program} is missing: {hint}");
     }
 
-    /// <param name="modules">What a script imports from Debian's packages.</param>
+    /// <param name="modules">The Python modules that must be importable from Debian's packages.</param>
     public static void NeedPythonModules(string hint, params string[] modules)
     {
         Need("python3", hint);
@@ -32,7 +32,7 @@ internal static class Clients
     public static string Kcat(byte[]? input, params string[] arguments)
     {
         Need("kcat", "apt-get install kcat");
-        // kcat ends when its only connection fails, by default after 10 s without a response to ApiVersions.
+        // Raise the ApiVersions timeout from 10 s, because kcat exits when its only connection times out.
         return Run("kcat", input, ["-m", KcatTimeout, "-X", "api.version.request.timeout.ms=170000", .. arguments]);
     }
 

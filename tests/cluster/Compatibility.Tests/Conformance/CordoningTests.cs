@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// Log directories of a running node that are to take no new replica (KIP-1066), as clients ask for it and see it.
+/// Cordoned log directories (KIP-1066), which accept no new replicas, tested through client requests.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class CordoningTests : IDisposable
@@ -27,16 +27,22 @@ public sealed class CordoningTests : IDisposable
     {
         using var node = new NodeProcess(Both).Start();
         using var client = new WireClient("127.0.0.1", node.Port);
+
+        // With the first directory cordoned, new replicas go to the second.
         Assert.Equal(ErrorCode.None, SetCordonedDirectories(client, First));
         AwaitCordoned(client, First);
         Assert.Equal(ErrorCode.None, CreateTopic(client, "one", 4));
         client.AwaitLeaders("one", partitions: 4);
         Assert.Equal([Second], PathsOf(client, "one"));
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, MoveReplica(client, "one", First));
+
+        // With both directories cordoned, no topic can be created.
         Assert.Equal(ErrorCode.None, AppendCordonedDirectory(client, Second));
         AwaitCordoned(client, First, Second);
         AwaitTopicCreationRejected(client);
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, CreateTopic(client, "named", 1, [1]));
+
+        // Uncordon the first directory.
         Assert.Equal(ErrorCode.None, SetCordonedDirectories(client, Second));
         AwaitCordoned(client, Second);
         AwaitCreated(client, "two");
@@ -78,14 +84,14 @@ public sealed class CordoningTests : IDisposable
             node.Stop();
         }
 
-        using var again = new NodeProcess(Both).Start("--set", $"{Setting}={First}");
-        using var later = new WireClient("127.0.0.1", again.Port);
-        AwaitCordoned(later, First, Second);
-        Assert.Equal(ErrorCode.InvalidReplicationFactor, CreateTopic(later, "refused", 1));
-        Assert.Equal(ErrorCode.None, AlterCordonedDirectories(later, "1", null, operation: 1).Error);
-        AwaitCordoned(later, First);
-        AwaitCreated(later, "taken");
-        Assert.Equal([Second], PathsOf(later, "taken"));
+        using var restarted = new NodeProcess(Both).Start("--set", $"{Setting}={First}");
+        using var newClient = new WireClient("127.0.0.1", restarted.Port);
+        AwaitCordoned(newClient, First, Second);
+        Assert.Equal(ErrorCode.InvalidReplicationFactor, CreateTopic(newClient, "refused", 1));
+        Assert.Equal(ErrorCode.None, AlterCordonedDirectories(newClient, "1", null, operation: 1).Error);
+        AwaitCordoned(newClient, First);
+        AwaitCreated(newClient, "taken");
+        Assert.Equal([Second], PathsOf(newClient, "taken"));
     }
 
     private static ErrorCode SetCordonedDirectories(WireClient client, string value) =>
@@ -94,6 +100,7 @@ public sealed class CordoningTests : IDisposable
     private static ErrorCode AppendCordonedDirectory(WireClient client, string value) =>
         AlterCordonedDirectories(client, "1", value, operation: 2).Error;
 
+    /// <param name="operation">0 sets the value, 1 deletes it, and 2 appends to it.</param>
     private static (ErrorCode Error, string? Message) AlterCordonedDirectories(
         WireClient client, string broker, string? value, sbyte operation)
     {
@@ -166,7 +173,7 @@ public sealed class CordoningTests : IDisposable
         Assert.DoesNotContain(DescribeLogDirs(client, version: 4).Results, result => result.IsCordoned);
     }
 
-    /// <summary>The controller hears of it a moment after the node itself.</summary>
+    /// <summary>Retries, because the controller learns of the cordoning slightly later than the broker.</summary>
     private static void AwaitTopicCreationRejected(WireClient client)
     {
         var count = 0;
@@ -181,5 +188,5 @@ public sealed class CordoningTests : IDisposable
         client.AwaitLeaders(topic);
     }
 
-    private static void Await(Func<bool> holds, string what) => Wait.Until(holds, expected: what);
+    private static void Await(Func<bool> condition, string description) => Wait.Until(condition, expected: description);
 }

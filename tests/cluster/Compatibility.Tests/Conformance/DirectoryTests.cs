@@ -22,8 +22,8 @@ public sealed class DirectoryTests : IDisposable
         Assert.True(File.Exists(Path.Combine(metadata, ".kafka_cleanshutdown")));
         Assert.False(Directory.Exists(Path.Combine(PathOf("data"), "__cluster_metadata-0")));
         AssertRejected("set metadata.log.dir to where its folder __cluster_metadata-0 lies", PathOf("data"));
-        using var again = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}");
-        Assert.Equal(["kept"], TopicsOf(again));
+        using var restarted = new NodeProcess(PathOf("data")).Start("--set", $"metadata.log.dir={metadata}");
+        Assert.Equal(["kept"], TopicsOf(restarted));
     }
 
     [Fact]
@@ -37,8 +37,8 @@ public sealed class DirectoryTests : IDisposable
         }
 
         AssertRejected($"The metadata log lies in '{first}'", $"{second},{first}");
-        using var again = new NodeProcess($"{second},{first}").Start("--set", $"metadata.log.dir={first}");
-        Assert.Equal(["kept"], TopicsOf(again));
+        using var restarted = new NodeProcess($"{second},{first}").Start("--set", $"metadata.log.dir={first}");
+        Assert.Equal(["kept"], TopicsOf(restarted));
     }
 
     [Fact]

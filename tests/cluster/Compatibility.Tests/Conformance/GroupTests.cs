@@ -12,7 +12,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     private const int Partitions = 6;
 
     /// <summary>
-    /// By day Kafka's own client, one of those on librdkafka, and ours: each takes three processes and a kill.
+    /// Outside nightly runs, only Java, one librdkafka client and Milena's client, because each case is expensive.
     /// </summary>
     public static TheoryData<string> Clients =>
         [
@@ -28,28 +28,29 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         var topic = $"of-{client}";
         var group = $"{client}-shared";
         CreateTopic(node, topic);
-        var seen = new Flow(node, topic);
-        using (var first = await seen.JoinAsync(client, group))
+        var flow = new Flow(node, topic);
+        using (var first = await flow.JoinAsync(client, group))
         {
-            using var second = await seen.JoinAsync(client, group);
-            using var third = await seen.JoinAsync(client, group);
+            using var second = await flow.JoinAsync(client, group);
+            using var third = await flow.JoinAsync(client, group);
             await third.LeaveAsync();
-            await seen.WriteAsync(300);
+            await flow.WriteAsync(300);
             await second.LeaveAsync();
             await first.LeaveAsync();
         }
 
+        // After a restart, the same group must get only new records, and a new group must get all records.
         node.Kill();
         SharedNode.Start(node);
-        var later = new Flow(node, topic);
-        using var resumed = new Member(client, group, later);
-        var others = new Flow(node, topic);
-        using var independent = new Member(client, $"{client}-other", others);
-        await later.WriteAsync(30);
+        var resumedFlow = new Flow(node, topic);
+        using var resumed = new Member(client, group, resumedFlow);
+        var otherGroupFlow = new Flow(node, topic);
+        using var independent = new Member(client, $"{client}-other", otherGroupFlow);
+        await resumedFlow.WriteAsync(30);
         await resumed.LeaveAsync();
-        // Everything was committed by those who left, so nothing old comes again.
-        Assert.Equal(30, later.Count);
-        await others.WaitForAsync(seen.Written + later.Written);
+        // The earlier members committed everything before leaving, so no old record is redelivered.
+        Assert.Equal(30, resumedFlow.Count);
+        await otherGroupFlow.WaitForAsync(flow.Written + resumedFlow.Written);
         await independent.LeaveAsync();
     }
 
@@ -63,7 +64,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             ("milena-client", "classic"));
 
     /// <summary>
-    /// A member of the classic protocol joins last, and takes part until the others are gone and the group is its own.
+    /// The classic member joins last and leaves last, so it ends up as the group's only member.
     /// </summary>
     [SkippableFact]
     public async Task Members_of_both_protocols_share_a_topic_and_take_over_from_each_other()
@@ -108,13 +109,13 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     private async Task TakeOverAsync(string topic, params (string Client, string Protocol)[] clients)
     {
         CreateTopic(started.Node, topic);
-        var seen = new Flow(started.Node, topic);
+        var flow = new Flow(started.Node, topic);
         var members = new List<Member>();
         try
         {
             foreach (var (client, protocol) in clients)
             {
-                members.Add(await seen.JoinAsync(client, topic, protocol));
+                members.Add(await flow.JoinAsync(client, topic, protocol));
             }
 
             foreach (var member in members)
@@ -122,7 +123,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
                 await member.LeaveAsync();
                 if (member != members[^1])
                 {
-                    await seen.WriteAsync(300);
+                    await flow.WriteAsync(300);
                 }
             }
         }
@@ -164,7 +165,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
 
         public int Written { get; private set; }
 
-        /// <summary>Starts a member, and writes until it has its part. All that is written meanwhile is read.</summary>
+        /// <summary>Starts a member, and writes records until it receives one. The group must consume them all.</summary>
         public async Task<Member> JoinAsync(string client, string group, string protocol = "classic")
         {
             var member = new Member(client, group, this, protocol);
@@ -188,7 +189,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
         }
 
         /// <summary>
-        /// Writes equally many to each partition, and returns when the members have seen all records so far.
+        /// Spreads the records evenly over the partitions, and waits until the group has consumed all records so far.
         /// </summary>
         public async Task WriteAsync(int records)
         {
@@ -290,21 +291,21 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
             _process.Dispose();
         }
 
-        private async Task ReadAsync(Flow seen)
+        private async Task ReadAsync(Flow flow)
         {
             var errors = ReadErrorsAsync();
             while (await _process.StandardOutput.ReadLineAsync() is { } line)
             {
                 RecordOutputLine(line);
                 _reads = true;
-                seen.Add(line);
+                flow.Add(line);
             }
 
             await errors;
             await _process.WaitForExitAsync();
             _status = $"has exited with code {_process.ExitCode}";
             _hasCrashed = !_isLeaving;
-            seen.NotifyExit();
+            flow.NotifyExit();
         }
 
         private async Task ReadErrorsAsync()

@@ -2,10 +2,10 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Kafka's own command-line tools, out of the folder of jars that KAFKA_LIBS names.</summary>
+/// <summary>Runs Kafka's command-line tools from the jars in the <c>KAFKA_LIBS</c> folder.</summary>
 internal static class KafkaTools
 {
-    /// <summary>The folder; the test is skipped where there is none, or no Java.</summary>
+    /// <summary>Returns the folder of the jars. Skips the test if the folder or Java is missing.</summary>
     public static string Libraries()
     {
         var libraries = Environment.GetEnvironmentVariable("KAFKA_LIBS");
@@ -14,8 +14,8 @@ internal static class KafkaTools
         return libraries!;
     }
 
-    /// <param name="tool">The tool's class.</param>
-    /// <returns>What it printed, having ended well.</returns>
+    /// <param name="tool">The tool's Java main class.</param>
+    /// <returns>The standard output. The tool must exit successfully.</returns>
     public static string Run(string libraries, string tool, string servers, params string[] arguments) =>
         Clients.Run("java", null, Command(libraries, tool, servers, arguments));
 

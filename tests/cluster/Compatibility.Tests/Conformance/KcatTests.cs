@@ -29,8 +29,8 @@ public sealed class KcatTests(SharedNode started) : IClassFixture<SharedNode>
             text.Append("line ").Append(line).Append(" of a file that goes through ").Append(codec).Append('\n');
         }
 
-        // kcat is not idempotent by default: batches that a starting partition rejects would be stored after later
-        // ones.
+        // Create the topic first. kcat is not idempotent by default, so a batch that a starting partition rejects would
+        // be retried and stored after later batches.
         using (var client = new WireClient("127.0.0.1", _node.Port))
         {
             client.CreateTopic(codec);

@@ -19,8 +19,7 @@ public sealed class LossyLinkTests : IDisposable
     private const int Partitions = 4;
 
     /// <summary>
-    /// Less than the clients' rebalance timeout of five minutes, after which even a member that is stuck would start
-    /// again.
+    /// Shorter than the clients' rebalance timeout of five minutes, which would hide a stuck member by making it rejoin.
     /// </summary>
     private static readonly TimeSpan MaxRebalanceTime = TimeSpan.FromMinutes(4);
 
@@ -72,8 +71,8 @@ public sealed class LossyLinkTests : IDisposable
         var seen = new HashSet<string>();
         await using var proxy = new LossyProxy(_node.Port, (key, version, body) =>
         {
-            // Each assignment is lost when it is first sent, and so is the first response of each API. Others are hit
-            // by chance.
+            // Always drop the first response of each API and the first delivery of each assignment. Drop or delay other
+            // responses at random.
             var assignment = AssignmentOf(key, version, body);
             var isNew = seen.Add($"{key} {assignment}");
             var outcomes = TestProfile.IsNightly ? 12 : 40;
@@ -177,15 +176,15 @@ public sealed class LossyLinkTests : IDisposable
     }
 
     /// <summary>
-    /// Writes to all partitions, again and again, until the records of one round are each read by one member, and all
-    /// read some.
+    /// Writes rounds of one record per partition until the group is balanced: each record of a round is read by exactly
+    /// one member, and every member reads at least one.
     /// </summary>
     private async Task AwaitReadersAsync(string protocol, params int[] members)
     {
         using var wire = new WireClient("127.0.0.1", _node.Port);
         var rounds = new List<string[]>();
         using var roundInterval = new PeriodicTimer(TimeSpan.FromMilliseconds(300));
-        for (var waited = Stopwatch.StartNew(); !rounds.Exists(IsShared) && waited.Elapsed < MaxRebalanceTime;)
+        for (var waited = Stopwatch.StartNew(); !rounds.Exists(IsBalanced) && waited.Elapsed < MaxRebalanceTime;)
         {
             rounds.Add(
                 [.. Enumerable.Range(0, Partitions).Select(partition => $"{partition} {Produce(wire, partition)}")]);
@@ -193,11 +192,11 @@ public sealed class LossyLinkTests : IDisposable
         }
 
         Assert.True(
-            rounds.Exists(IsShared),
+            rounds.Exists(IsBalanced),
             $"The members {string.Join(", ", members)} of the {protocol} group do not share all partitions. The last round was read as: "
                 + string.Join(", ", _printed.Keys.Where(printed => rounds[^1].Contains(printed.Line))));
 
-        bool IsShared(string[] round)
+        bool IsBalanced(string[] round)
         {
             var readers = round.Select(line => members.Where(member => _printed.ContainsKey((member, line))).ToList())
                 .ToList();

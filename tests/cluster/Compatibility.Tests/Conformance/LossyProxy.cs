@@ -7,12 +7,11 @@ using Milena.Protocol;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// Stands between clients and one broker, which advertises the proxy's port, and delays or drops the responses of group
-/// APIs.
+/// A TCP proxy that delays or drops the responses of group APIs. The broker must advertise the proxy's port.
 /// </summary>
 /// <remarks>
-/// Responses come in order, so a lost response ends its connection: at once, or after a silence in which the client may
-/// give up.
+/// Responses must arrive in order, so dropping one closes the connection: either at once, or after a delay during which
+/// the client may time out.
 /// </remarks>
 internal sealed class LossyProxy : IAsyncDisposable
 {
@@ -28,7 +27,7 @@ internal sealed class LossyProxy : IAsyncDisposable
     private readonly Func<ApiKey, short, byte[], Fault> _faultOf;
     private readonly Task _accepting;
 
-    /// <param name="faultOf">Gets the API, its version and the response's body. Calls do not overlap.</param>
+    /// <param name="faultOf">Chooses a fault, given the API, its version and the response body. Called under a lock.</param>
     public LossyProxy(int brokerPort, Func<ApiKey, short, byte[], Fault> faultOf)
     {
         _brokerPort = brokerPort;
@@ -85,11 +84,11 @@ internal sealed class LossyProxy : IAsyncDisposable
         await UntilClosedAsync(async () =>
         {
             await broker.ConnectAsync(IPAddress.Loopback, _brokerPort, closing.Token);
-            var near = client.GetStream();
-            var far = broker.GetStream();
+            var clientStream = client.GetStream();
+            var brokerStream = broker.GetStream();
             await Task.WhenAll(
-                UntilClosedAsync(() => ForwardRequestsAsync(near, far)),
-                UntilClosedAsync(() => ForwardResponsesAsync(far, near)));
+                UntilClosedAsync(() => ForwardRequestsAsync(clientStream, brokerStream)),
+                UntilClosedAsync(() => ForwardResponsesAsync(brokerStream, clientStream)));
         });
 
         async Task UntilClosedAsync(Func<Task> forward)
@@ -100,7 +99,7 @@ internal sealed class LossyProxy : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
             {
-                // One side has closed the connection, and the other follows.
+                // One side has closed the connection. The cancellation below stops the other direction.
             }
             finally
             {
@@ -140,8 +139,8 @@ internal sealed class LossyProxy : IAsyncDisposable
     }
 
     /// <summary>
-    /// The body is right for the flexible versions, whose header has the correlation id and an empty list of tagged
-    /// fields.
+    /// Skips 9 bytes to reach the body: frame length, correlation id and an empty list of tagged fields. That offset is
+    /// correct only for flexible versions.
     /// </summary>
     private Fault FaultOf(ApiKey key, short version, byte[] frame)
     {

@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// Partitions that move between the log directories of a running node, as clients and Kafka's tools ask for it.
+/// Moves partitions between the log directories of a running node, through requests and through Kafka's tools.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class MovingDirectoryTests : IDisposable
@@ -43,11 +43,11 @@ public sealed class MovingDirectoryTests : IDisposable
             node.Stop();
         }
 
-        using var again = new NodeProcess(Both).Start();
-        using var later = new WireClient("127.0.0.1", again.Port);
-        later.AwaitLeaders(Topic, Partitions);
-        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(later));
-        AwaitPartitionsInDirectory(later, Second);
+        using var restarted = new NodeProcess(Both).Start();
+        using var newClient = new WireClient("127.0.0.1", restarted.Port);
+        newClient.AwaitLeaders(Topic, Partitions);
+        Assert.Equal(Enumerable.Repeat(2L * Batch, Partitions), ListEndOffsets(newClient));
+        AwaitPartitionsInDirectory(newClient, Second);
         Assert.Empty(Directory.GetDirectories(First, $"{Topic}*"));
     }
 
@@ -66,8 +66,8 @@ public sealed class MovingDirectoryTests : IDisposable
                 partition =>
                     $$"""{"topic":"{{Topic}}","partition":{{partition}},"replicas":[1],"log_dirs":["{{First}}"]}""");
         File.WriteAllText(plan, $$"""{"version":1,"partitions":[{{string.Join(',', partitions)}}]}""");
-        var begun = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--execute");
-        Assert.Contains($"{First} for replica {Topic}-0", begun);
+        var executed = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--execute");
+        Assert.Contains($"{First} for replica {Topic}-0", executed);
         AwaitPartitionsInDirectory(client, First);
         var verified = KafkaTools.Run(libraries, Reassign, node.Address, "--reassignment-json-file", plan, "--verify");
         Assert.All(

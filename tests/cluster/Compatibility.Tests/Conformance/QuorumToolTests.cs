@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// Kafka's own tools for the metadata's quorum and for features, against three nodes and a fourth that only follows.
+/// Runs Kafka's metadata quorum and feature tools against up to three voters and one observer.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class QuorumToolTests : IDisposable
@@ -43,26 +43,27 @@ public sealed partial class QuorumToolTests : IDisposable
             .ToLookup(line => line[^1], line => int.Parse(line[0], System.Globalization.CultureInfo.InvariantCulture));
         Assert.Equal((1, 2, 1), (roles["Leader"].Count(), roles["Follower"].Count(), roles["Observer"].Count()));
 
-        // The leader itself is removed, so another one has to finish what follows. The response may be lost with the
-        // leadership: the tool then asks the next leader, which reports an unknown voter. A newly elected leader
-        // returns a retriable error, which the tool does not retry.
+        // Remove the leader itself. The tool can fail in two ways, so try three times and also check the voters:
+        // - The response is lost in the leader change. The tool retries, and the new leader reports an unknown voter.
+        // - A newly elected leader returns a retriable error, which the tool does not retry.
         var leader = roles["Leader"].Single();
         string[] remove =
         [
             "remove-controller", "--controller-id", $"{leader}", "--controller-directory-id",
             ReadDirectoryId(_nodes[leader - 1]),
         ];
-        int[] left = [.. Enumerable.Range(1, 3).Where(id => id != leader)];
+        int[] remainingVoters = [.. Enumerable.Range(1, 3).Where(id => id != leader)];
         Assert.True(
             Enumerable.Range(0, 3)
-                .Any(_ => RunForExitCode(libraries, Quorum, remove) == 0 || GetVoterIds().SequenceEqual(left)),
+                .Any(_ => RunForExitCode(libraries, Quorum, remove) == 0 || GetVoterIds().SequenceEqual(remainingVoters)),
             $"The tool refuses {string.Join(' ', remove)}");
         Await(
             "the voter to be gone",
-            () => GetVoterIds().SequenceEqual(left)
-                && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual(left));
+            () => GetVoterIds().SequenceEqual(remainingVoters)
+                && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters").SequenceEqual(remainingVoters));
         Assert.NotEqual(0, RunForExitCode(libraries, Quorum, remove));
 
+        // Promote the observer, node 4, to a voter.
         var properties = Path.Combine(_nodes[3].Data, "controller.properties");
         File.WriteAllLines(
             properties,
@@ -75,9 +76,9 @@ public sealed partial class QuorumToolTests : IDisposable
         Await(
             "the follower to vote",
             () =>
-                GetVoterIds().SequenceEqual([.. left, 4])
+                GetVoterIds().SequenceEqual([.. remainingVoters, 4])
                     && ParseNodeIds(Run(libraries, Quorum, "describe", "--status"), "CurrentVoters")
-                        .SequenceEqual([.. left, 4]));
+                        .SequenceEqual([.. remainingVoters, 4]));
         Assert.NotEqual(0, RunForExitCode(libraries, Quorum, "--command-config", properties, "add-controller"));
     }
 
@@ -111,9 +112,9 @@ public sealed partial class QuorumToolTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
         var libraries = KafkaTools.Libraries();
-        string[] two = ["--set", "min.insync.replicas=2"];
-        Task.WaitAll([.. Enumerable.Range(0, 3).Select(index => Task.Run(() => Start(index, more: two)))]);
-        Start(3, more: two);
+        string[] minIsrSetting = ["--set", "min.insync.replicas=2"];
+        Task.WaitAll([.. Enumerable.Range(0, 3).Select(index => Task.Run(() => Start(index, more: minIsrSetting)))]);
+        Start(3, more: minIsrSetting);
         Run(libraries, Topics, "--create", "--topic", "kept", "--replica-assignment", "3:4");
         _nodes[3].Kill();
         Await(
@@ -133,8 +134,8 @@ public sealed partial class QuorumToolTests : IDisposable
                         DescribeKeptTopic(libraries),
                         @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 4,3\s+LastKnownElr: 3\s*$",
                         RegexOptions.Multiline));
-        // It was killed, and may lack records; the other one closed its log.
-        Start(3, more: two);
+        // Node 4 was killed and may have lost records, so it loses its eligibility on restart. Node 3 stopped cleanly.
+        Start(3, more: minIsrSetting);
         Await(
             "4 not to be eligible",
             () =>
@@ -143,7 +144,7 @@ public sealed partial class QuorumToolTests : IDisposable
                         DescribeKeptTopic(libraries),
                         @"Leader: none\s+Replicas: 3,4\s+Isr:\s+Elr: 3\s+LastKnownElr: 3\s*$",
                         RegexOptions.Multiline));
-        Start(2, more: two);
+        Start(2, more: minIsrSetting);
         Await(
             "both to be in sync",
             () =>
@@ -179,6 +180,7 @@ public sealed partial class QuorumToolTests : IDisposable
 
     private string DescribeKeptTopic(string libraries) => Run(libraries, Topics, "--describe", "--topic", "kept");
 
+    /// <param name="alone">Whether the first node is the only seed, instead of the first three.</param>
     private void Start(int index, bool alone = false, params string[] more) => _nodes[index].Start(
     [
         "--node-id", $"{index + 1}",
@@ -207,7 +209,7 @@ public sealed partial class QuorumToolTests : IDisposable
         .Order();
 
     /// <summary>
-    /// Likewise the replicas of the topic "kept" that are in sync, and those that are eligible beside them.
+    /// Queries a node directly for the ISR and the eligible leader replicas of the topic "kept".
     /// </summary>
     private (string InSync, string Eligible) GetIsrAndEligibleReplicas()
     {
@@ -229,9 +231,9 @@ public sealed partial class QuorumToolTests : IDisposable
     }
 
     /// <summary>From a line such as <c>CurrentVoters: [{"id": 1, "directoryId": …}, …]</c>.</summary>
-    private static int[] ParseNodeIds(string status, string what)
+    private static int[] ParseNodeIds(string status, string label)
     {
-        var line = status.Split('\n').Single(line => line.StartsWith($"{what}:", StringComparison.Ordinal));
+        var line = status.Split('\n').Single(line => line.StartsWith($"{label}:", StringComparison.Ordinal));
         return
         [
             .. Id()

@@ -6,7 +6,7 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// One node with a schema registry, to which every client writes its orders once, in each format it has.
+/// A shared node with a schema registry, to which each client writes sample orders once in each format it supports.
 /// </summary>
 public sealed class OrdersOfEveryClient : IDisposable
 {
@@ -47,11 +47,10 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
             var pairs = new TheoryData<string, string>();
             foreach (var writer in ClientPrograms.WithSchemas)
             {
-                // Each pair starts a program. So only the nightly tests try all pairs, and the others a ring.
+                // Each pair starts a process, so outside nightly runs each writer is paired only with the next client.
                 var all = ClientPrograms.WithSchemas;
-                foreach (var reader in TestProfile.IsNightly
-                    ? all
-                    : [all[(Array.IndexOf(all, writer) + 1) % all.Length]])
+                string[] readers = TestProfile.IsNightly ? all : [all[(Array.IndexOf(all, writer) + 1) % all.Length]];
+                foreach (var reader in readers)
                 {
                     pairs.Add(writer, reader);
                 }
@@ -118,8 +117,8 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
     }
 
     /// <summary>
-    /// Confluent's serializers for .NET know generated Protobuf classes only. kafkajs leaves out which message of a
-    /// Protobuf file it writes, so that it alone reads them.
+    /// Confluent's .NET serializers support Protobuf only with generated classes. kafkajs omits the Protobuf message
+    /// index when it writes, so only kafkajs can read those records.
     /// </summary>
     private static bool IsReadable(string topic, string writer, string reader)
     {

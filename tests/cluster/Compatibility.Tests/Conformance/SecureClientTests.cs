@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>A node with a listener for each security protocol, and certificates of its own authority.</summary>
+/// <summary>A node with PLAINTEXT, SSL and SASL_SSL listeners, and a test certificate authority.</summary>
 public sealed class SecureNode : IDisposable
 {
     private readonly NodeProcess _node = new();
@@ -27,10 +27,10 @@ public sealed class SecureNode : IDisposable
 
     public TestCertificates Certificates { get; } = new();
 
-    /// <summary>Where clients show a certificate.</summary>
+    /// <summary>The address of the listener that requires a client certificate.</summary>
     public string Tls { get; }
 
-    /// <summary>Where clients log in.</summary>
+    /// <summary>The address of the SASL_SSL listener.</summary>
     public string Sasl { get; }
 
     public void AwaitOutput(string text) => _node.AwaitOutput(text);
@@ -42,21 +42,21 @@ public sealed class SecureNode : IDisposable
     }
 }
 
-/// <summary>Outside clients over TLS, and with a login.</summary>
+/// <summary>External clients that authenticate with mutual TLS or SASL.</summary>
 [Trait("Set", "Full")]
 public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNode>
 {
-    /// <summary>The program's exit code where no broker takes it.</summary>
+    /// <summary>The CLI's exit code when it cannot connect or authenticate to any broker.</summary>
     private const int Unreachable = 3;
 
     [SkippableFact]
     public void Librdkafka_shows_a_certificate()
     {
-        var own = node.Certificates.IssueFile("kcat.pem", "CN=kcat");
+        var clientCertificate = node.Certificates.IssueFile("kcat.pem", "CN=kcat");
         string[] connection =
         [
             "-b", node.Tls, "-X", "security.protocol=SSL", "-X", $"ssl.ca.location={node.Certificates.Authority}", "-X",
-            $"ssl.certificate.location={own}", "-X", $"ssl.key.location={own}"
+            $"ssl.certificate.location={clientCertificate}", "-X", $"ssl.key.location={clientCertificate}"
         ];
         Clients.Kcat("one\ntwo\n"u8.ToArray(), [.. connection, "-t", "by-kcat", "-P"]);
         Assert.Equal(
@@ -119,12 +119,12 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
             StringComparison.Ordinal);
         Assert.Contains(
             "expects TLS", RunMilena(Unreachable, "topic", "list", "--server", node.Sasl), StringComparison.Ordinal);
-        var strange = node.Certificates.Write(
+        var settingsWithoutCa = node.Certificates.Write(
             "strange.properties",
             $"bootstrap.servers={node.Sasl}\nsecurity.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=alice\nsasl.password=secret\n");
         Assert.Contains(
             "is not trusted here",
-            RunMilena(Unreachable, "topic", "list", "--command-config", strange),
+            RunMilena(Unreachable, "topic", "list", "--command-config", settingsWithoutCa),
             StringComparison.Ordinal);
     }
 
@@ -145,7 +145,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
         "-X", "sasl.username=alice", "-X", $"sasl.password={password}",
     ];
 
-    /// <summary>By librdkafka's names, which Milena's client takes too.</summary>
+    /// <summary>Uses librdkafka's property names, which Milena's client also accepts.</summary>
     private string WriteClientSettings(string name, string password) => node.Certificates.Write($"{name}.properties", $"""
         bootstrap.servers={node.Sasl}
         security.protocol=SASL_SSL
@@ -155,7 +155,7 @@ public sealed class SecureClientTests(SecureNode node) : IClassFixture<SecureNod
         sasl.password={password}
         """);
 
-    /// <returns>All that it prints.</returns>
+    /// <returns>The standard output and standard error.</returns>
     private static string RunMilena(int exitCode, params string[] arguments)
     {
         var result = NodeProcess.Run(arguments);

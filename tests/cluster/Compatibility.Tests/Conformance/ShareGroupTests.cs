@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>Java's consumer of share groups (KIP-932), on a node.</summary>
+/// <summary>Runs the Java share consumer (KIP-932) against a node.</summary>
 [Trait("Set", "Full")]
 public sealed class ShareGroupTests : IDisposable
 {
@@ -67,11 +67,12 @@ public sealed class ShareGroupTests : IDisposable
         using var second = ClientPrograms.Start("java", "share", _node.Address, "work", "workers", "answer");
         try
         {
-            // Odd numbers come back once more, but for those that are rejected.
-            var again = Enumerable.Range(0, Records)
+            // Each record arrives with delivery count 2. Odd numbers are then released and arrive a third time, except
+            // those ending in 5, which are rejected.
+            var thirdDeliveries = Enumerable.Range(0, Records)
                 .Where(number => number % 2 == 1 && number % 10 != 5)
                 .Select(number => (number, 3));
-            var expected = Enumerable.Range(0, Records).Select(number => (number, 2)).Concat(again).Order();
+            var expected = Enumerable.Range(0, Records).Select(number => (number, 2)).Concat(thirdDeliveries).Order();
             Assert.Equal(expected, (await ReadAsync(second, expected.Count())).Order());
         }
         finally

@@ -2,7 +2,7 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Conformance;
 
-/// <summary>One node for all tests of a class. Its groups begin without a wait for further members.</summary>
+/// <summary>One node for all tests of a class, without an initial rebalance delay.</summary>
 public sealed class SharedNode : IDisposable
 {
     public NodeProcess Node { get; } = Start(new NodeProcess());

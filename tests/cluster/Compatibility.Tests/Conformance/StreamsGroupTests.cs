@@ -54,11 +54,11 @@ public sealed class StreamsGroupTests : IDisposable
         {
             ResourceType = type,
             ResourceName = name,
-            ResourcePatternType = 3,
+            ResourcePatternType = 3, // Literal
             Principal = "User:ANONYMOUS",
             Host = "*",
             Operation = operation,
-            PermissionType = 3,
+            PermissionType = 3, // Allow
         };
         using var wire = new WireClient("127.0.0.1", _node.Port);
         wire.CreateTopic("words", 3);
@@ -70,6 +70,8 @@ public sealed class StreamsGroupTests : IDisposable
                 Creations = [CreateAllowAcl(topic, "seen", describe), CreateAllowAcl(cluster, "kafka-cluster", alter)],
             });
         wire.Ask(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { CoordinatorKeys = [Group] });
+
+        // Only "open" can be created: the member may only describe "seen", and "wide" needs a second broker.
         List<StreamsGroupHeartbeatRequest.TopicInfo> changelogs =
             [new() { Name = "open" }, new() { Name = "seen" }, new() { Name = "wide", ReplicationFactor = 2 }];
         var join = new StreamsGroupHeartbeatRequest
@@ -103,10 +105,10 @@ public sealed class StreamsGroupTests : IDisposable
             ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = "open" }] })!;
         Assert.Equal(3, metadata.Topics[0].Partitions.Count);
 
-        // A topic that has a rule is closed to those whom no rule allows.
-        var others = CreateAllowAcl(topic, "open", describe);
-        others.Principal = "User:other";
-        wire.Ask(ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [others] });
+        // Once a topic has any ACL, every principal without a matching ACL is denied.
+        var otherUserAcl = CreateAllowAcl(topic, "open", describe);
+        otherUserAcl.Principal = "User:other";
+        wire.Ask(ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [otherUserAcl] });
         Wait.Until(() => Describe().ErrorCode == ErrorCode.TopicAuthorizationFailed, () => "the group is hidden");
         Assert.Null(Describe().Topology);
         Assert.Equal(
@@ -142,21 +144,21 @@ public sealed class StreamsGroupTests : IDisposable
             Assert.Equal(
                 ErrorCode.None,
                 ((OffsetCommitResponse)wire.Ask(ApiKey.OffsetCommit, 9, commit)!).Topics[0].Partitions[0].ErrorCode);
-            SetLevel(wire, 0);
+            SetStreamsFeatureLevel(wire, 0);
             Join(wire, ErrorCode.UnsupportedVersion);
         }
 
         _node.Kill();
         _node.Start(Settings);
-        using var again = new WireClient("127.0.0.1", _node.Port);
-        Wait.Until(() => Offset() == 7, () => "the offset is loaded");
+        using var newWire = new WireClient("127.0.0.1", _node.Port);
+        Wait.Until(() => FetchCommittedOffset() == 7, () => "the offset is loaded");
         Assert.NotNull(Describe().Topology);
-        SetLevel(again, 1);
-        Join(again, ErrorCode.None);
-        Assert.Equal(7, Offset());
+        SetStreamsFeatureLevel(newWire, 1);
+        Join(newWire, ErrorCode.None);
+        Assert.Equal(7, FetchCommittedOffset());
 
-        long? Offset() =>
-            ((OffsetFetchResponse)again.Ask(
+        long? FetchCommittedOffset() =>
+            ((OffsetFetchResponse)newWire.Ask(
                 ApiKey.OffsetFetch, 7, new OffsetFetchRequest { GroupId = Group, Topics = null })!)
                 .Topics.FirstOrDefault()?.Partitions[0].CommittedOffset;
 
@@ -173,7 +175,7 @@ public sealed class StreamsGroupTests : IDisposable
             return response!.MemberEpoch;
         }
 
-        static void SetLevel(WireClient wire, short level)
+        static void SetStreamsFeatureLevel(WireClient wire, short level)
         {
             var request = new UpdateFeaturesRequest
             {
@@ -183,6 +185,7 @@ public sealed class StreamsGroupTests : IDisposable
                     {
                         Feature = "streams.version",
                         MaxVersionLevel = level,
+                        // 2 is a safe downgrade, 1 an upgrade.
                         UpgradeType = (sbyte)(level == 0 ? 2 : 1),
                     },
                 ],

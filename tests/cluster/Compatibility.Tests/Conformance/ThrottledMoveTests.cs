@@ -8,8 +8,7 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Conformance;
 
 /// <summary>
-/// A partition that Kafka's own tool moves between nodes, and between the log directories of one, within a limit
-/// (KIP-73, KIP-113).
+/// Throttled partition moves between nodes (KIP-73) and between log directories (KIP-113), started by Kafka's tool.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ThrottledMoveTests : IDisposable
@@ -80,22 +79,22 @@ public sealed class ThrottledMoveTests : IDisposable
     {
         Skip.IfNot(TestProfile.IsNightly, "it runs Kafka's tools for a minute; PROFILE=nightly has it");
         var libraries = StartClusterAndFillTopic("1:2");
-        var to = DirectoriesOf(1).Single(path => !Directory.Exists(Path.Combine(path, $"{Topic}-0")));
+        var targetDirectory = DirectoriesOf(1).Single(path => !Directory.Exists(Path.Combine(path, $"{Topic}-0")));
         var plan = WriteReassignmentPlan(
-            $$"""{"topic":"moved","partition":0,"replicas":[1,2],"log_dirs":["{{to}}","any"]}""");
-        using var move = new Move(() => BytesIn(to));
+            $$"""{"topic":"moved","partition":0,"replicas":[1,2],"log_dirs":["{{targetDirectory}}","any"]}""");
+        using var move = new Move(() => BytesIn(targetDirectory));
         Run(libraries, Reassign, "--reassignment-json-file", plan, "--execute", "--replica-alter-log-dirs-throttle", $"{BytesPerSecond}");
         Assert.Equal($"{BytesPerSecond}", SettingOf(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
         move.AwaitEnd();
         AwaitVerified(libraries, plan, @"moved-0-1 completed successfully");
         Assert.Null(SettingOf(1, "replica.alter.log.dirs.io.max.bytes.per.second"));
-        Assert.True(Directory.Exists(Path.Combine(to, $"{Topic}-0")));
+        Assert.True(Directory.Exists(Path.Combine(targetDirectory, $"{Topic}-0")));
     }
 
     private string[] DirectoriesOf(int id) =>
         [Path.Combine(_folder.FullName, $"{id}", "first"), Path.Combine(_folder.FullName, $"{id}", "second")];
 
-    /// <summary>Three nodes, and the topic with all that is to move.</summary>
+    /// <returns>The folder of Kafka's jars.</returns>
     private string StartClusterAndFillTopic(string replicas)
     {
         var libraries = KafkaTools.Libraries();
@@ -135,20 +134,20 @@ public sealed class ThrottledMoveTests : IDisposable
         return path;
     }
 
-    private void AwaitVerified(string libraries, string plan, string what) =>
+    private void AwaitVerified(string libraries, string plan, string pattern) =>
         Wait.Until(
-            () => Regex.IsMatch(Run(libraries, Reassign, "--reassignment-json-file", plan, "--verify"), what),
-            expected: what);
+            () => Regex.IsMatch(Run(libraries, Reassign, "--reassignment-json-file", plan, "--verify"), pattern),
+            expected: pattern);
 
     private string? SettingOf(int broker, string name) =>
         Setting(broker, BrokerType, broker.ToString(CultureInfo.InvariantCulture), name);
 
     private string? SettingOfTopic(string name) => Setting(1, TopicType, Topic, name);
 
-    /// <returns>Null where the resource is not said to have it.</returns>
-    private string? Setting(int askedAt, sbyte type, string resource, string name)
+    /// <returns>Null if the response has no value for the config.</returns>
+    private string? Setting(int brokerId, sbyte type, string resource, string name)
     {
-        using var client = new WireClient("127.0.0.1", _nodes[askedAt - 1].Port);
+        using var client = new WireClient("127.0.0.1", _nodes[brokerId - 1].Port);
         var response = (DescribeConfigsResponse)client.Ask(ApiKey.DescribeConfigs, 4, new DescribeConfigsRequest
         {
             Resources = [new() { ResourceType = type, ResourceName = resource, ConfigurationKeys = [name] }],
@@ -160,7 +159,7 @@ public sealed class ThrottledMoveTests : IDisposable
     private string Run(string libraries, string tool, params string[] arguments) =>
         KafkaTools.Run(libraries, tool, Servers, arguments);
 
-    /// <summary>Null while the partition has no folder there, whether it is a copy or the replica itself.</summary>
+    /// <summary>Sums the segment sizes of the replica or its future copy. Null while neither folder exists.</summary>
     private static long? BytesIn(params string[] directories)
     {
         string[] folders = [.. directories.SelectMany(path => Directory.GetDirectories(path, $"{Topic}-0*"))];
@@ -173,12 +172,12 @@ public sealed class ThrottledMoveTests : IDisposable
         }
         catch (IOException) when (!Array.TrueForAll(folders, Directory.Exists))
         {
-            // The copy has just taken the replica's place, under its name.
+            // The future copy's folder was just renamed to the replica's name. Try again.
             return BytesIn(directories);
         }
     }
 
-    /// <summary>Watches the bytes of a move from before it begins, beside the time that has passed since.</summary>
+    /// <summary>Samples a move's progress and asserts that it stays within the throttle. Create it before the move.</summary>
     private sealed class Move : IDisposable
     {
         private readonly CancellationTokenSource _end = new(Wait.Timeout);
@@ -202,18 +201,18 @@ public sealed class ThrottledMoveTests : IDisposable
             for (var moved = 0L; moved < Batches * BatchBytes;)
             {
                 Assert.True(await timer.WaitForNextTickAsync(_end.Token));
-                var looked = clock.Elapsed;
-                if (bytes() is not { } now)
+                var sampledAt = clock.Elapsed;
+                if (bytes() is not { } currentBytes)
                 {
-                    began = looked;
+                    began = sampledAt;
                     continue;
                 }
 
-                moved = now;
-                var passed = clock.Elapsed - began;
+                moved = currentBytes;
+                var elapsed = clock.Elapsed - began;
                 Assert.True(
-                    moved <= (BytesPerSecond * Math.Max(1, passed.TotalSeconds)) + AtOnce,
-                    $"{moved} bytes have moved within {passed}.");
+                    moved <= (BytesPerSecond * Math.Max(1, elapsed.TotalSeconds)) + AtOnce,
+                    $"{moved} bytes have moved within {elapsed}.");
             }
         }
     }

@@ -2,7 +2,7 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Both systems with an authorizer. Clients are anonymous, and may do what no rule speaks of.</summary>
+/// <summary>Kafka and Milena with an authorizer. Clients are anonymous, and may use any resource without ACLs.</summary>
 public sealed class GuardedPeers()
     : Peers(
     [
@@ -10,7 +10,11 @@ public sealed class GuardedPeers()
         "allow.everyone.if.no.acl.found=true",
     ]);
 
-/// <summary>The rules of tests.</summary>
+/// <summary>Builds ACLs and ACL filters.</summary>
+/// <remarks>
+/// Resource types: 2 topic, 3 group, 4 cluster, 5 transactional id. Pattern types: 2 match, 3 literal, 4 prefixed. In a
+/// filter, 1 means any.
+/// </remarks>
 internal static class Rules
 {
     public const sbyte All = 2;
@@ -101,8 +105,7 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
     ]);
 
     /// <summary>
-    /// Each API with a topic, a group or a transactional id that the client may not use, may only describe, or may use
-    /// by a prefix.
+    /// Calls each API with topics, groups and transactional ids that are denied, describe-only, or allowed by a prefix.
     /// </summary>
     [SkippableFact]
     public void What_is_denied_gets_the_same_error_from_every_api()
@@ -138,7 +141,7 @@ public sealed class AccessRuleTests(GuardedPeers peers) : IClassFixture<GuardedP
     }
 
     /// <summary>
-    /// Waits until the broker knows the rule that was added last. Kafka applies the rules of one request one by one.
+    /// Waits until the broker has the last ACL of the preceding request, because Kafka applies ACLs one by one.
     /// </summary>
     private static DescribeAclsRequest AwaitAclBeforeRequest(
         Session session, string name, sbyte operation, DescribeAclsRequest next)

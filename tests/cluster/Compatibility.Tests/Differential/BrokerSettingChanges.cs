@@ -10,10 +10,10 @@ public sealed class BrokerSettingChanges
 {
     private const sbyte Broker = 4;
 
-    /// <summary>Milena changes advertised listeners too, and the values of these differ between the two.</summary>
+    /// <summary>Not compared: Milena also allows changing advertised listeners, and the brokers' values differ.</summary>
     private static readonly string[] OfListeners = ["listeners", "advertised.listeners"];
 
-    /// <summary>Each is one request, with spaces between its settings.</summary>
+    /// <summary>Each entry is one request. Spaces separate its settings.</summary>
     private static readonly string[] AtLimits =
     [
         "num.io.threads=16",
@@ -59,7 +59,7 @@ public sealed class BrokerSettingChanges
 
     private List<DescribeConfigsResponse.DescribeConfigsResourceResult>? _described;
 
-    /// <summary>Takes the settings from the first side, which is Kafka.</summary>
+    /// <summary>Loads the list of settings from Kafka, which is the first broker to be prepared.</summary>
     public void Prepare(Session session)
     {
         var request = new DescribeConfigsRequest
@@ -72,10 +72,11 @@ public sealed class BrokerSettingChanges
     public IEnumerable<(ApiKey Key, short Version, Func<Session, IRequestMessage> Request)> Steps()
     {
         Assert.True(_described!.Count(setting => !setting.ReadOnly) > 70);
-        var each = _described!.Where(setting => !OfListeners.Contains(setting.Name))
+        var singleSettingChanges = _described!.Where(setting => !OfListeners.Contains(setting.Name))
             .Select(setting => new[] { $"{setting.Name}={setting.Value ?? SampleOf(setting.ConfigType)}" });
-        foreach (var change in each.Concat(AtLimits.Select(settings => settings.Split(' '))))
+        foreach (var change in singleSettingChanges.Concat(AtLimits.Select(settings => settings.Split(' '))))
         {
+            // Once for broker 1, and once as the cluster-wide default.
             yield return (ApiKey.IncrementalAlterConfigs, 1, _ => Request("1", change));
             yield return (ApiKey.IncrementalAlterConfigs, 1, _ => Request("", change));
         }

@@ -8,7 +8,7 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>A compacted partition that both were sent the same batches for.</summary>
+/// <summary>Sends the same batches to Kafka and Milena, and compares the partitions after compaction.</summary>
 [Trait("Set", "Full")]
 public sealed class CompactionTests : IDiskErrorSink
 {
@@ -17,7 +17,7 @@ public sealed class CompactionTests : IDiskErrorSink
     private const int Keys = 1000;
     private static readonly string[] Cleaner = ["log.cleaner.backoff.ms=200"];
 
-    // It is compacted when all is written: else it would be a matter of luck which pass met which records.
+    // Compaction is enabled only after all writes. Otherwise timing would decide which records each pass sees.
     private static readonly (string, string)[] Settings =
         [
             ("segment.bytes", "1048576"),
@@ -43,25 +43,25 @@ public sealed class CompactionTests : IDiskErrorSink
         kafka.Stop();
         Assert.Equal(0, milena.Stop());
 
-        var theirs = Path.Combine(kafka.Data, $"{Topic}-0");
-        var ours = Path.Combine(milena.Data, $"{Topic}-0");
+        var kafkaFolder = Path.Combine(kafka.Data, $"{Topic}-0");
+        var milenaFolder = Path.Combine(milena.Data, $"{Topic}-0");
         var dump = KafkaProcess.RunTool(
             "org.apache.kafka.tools.DumpLogSegments",
             "--deep-iteration",
             "--files",
-            string.Join(',', Directory.GetFiles(ours, "*.log").Concat(Directory.GetFiles(ours, "*index"))));
+            string.Join(',', Directory.GetFiles(milenaFolder, "*.log").Concat(Directory.GetFiles(milenaFolder, "*index"))));
         Assert.DoesNotContain("Mismatches", dump, StringComparison.Ordinal);
         Assert.DoesNotContain("isvalid: false", dump, StringComparison.Ordinal);
 
-        var kept = ReadRecords(theirs);
+        var kept = ReadRecords(kafkaFolder);
         Assert.InRange(kept.Count, 100, written / 2);
-        Assert.Equal(kept, ReadRecords(ours));
+        Assert.Equal(kept, ReadRecords(milenaFolder));
 
         OverwriteKeysAndCompact(kafka.Data);
     }
 
     /// <summary>
-    /// Every key gets a new value in the directory that Kafka has left: of its own records none is to stay.
+    /// Overwrites every key in Kafka's log directory and compacts it with Milena's cleaner. No old record may remain.
     /// </summary>
     private void OverwriteKeysAndCompact(string data)
     {

@@ -2,10 +2,10 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Where Milena responds otherwise on purpose.</summary>
+/// <summary>The intentional differences between Milena's and Kafka's responses.</summary>
 public static class Deviations
 {
-    /// <param name="Field">How the line ends at both, apart from the value.</param>
+    /// <param name="Field">The last segment of the field's path in the rendered response.</param>
     private sealed record Deviation(ApiKey Key, string Field, string Kafka, string Milena, string Reason);
 
     private static readonly Deviation[] All =
@@ -24,7 +24,7 @@ public static class Deviations
         new(ApiKey.IncrementalAlterConfigs, "ErrorCode", "UnknownServerError", "InvalidConfig", "An unknown operation is the client's mistake."),
     ];
 
-    /// <summary>Milena's lines, with those that a deviation explains put as Kafka has them.</summary>
+    /// <summary>Returns Milena's lines, with each known deviation replaced by Kafka's value.</summary>
     public static List<string> Undo(ApiKey key, List<string> kafka, List<string> milena)
     {
         var expected = kafka.ToHashSet();

@@ -6,7 +6,7 @@ namespace Milena.Compatibility.Tests.Differential;
 [Trait("Set", "Full")]
 public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
 {
-    /// <summary>Kafka closes the connection upon version 6 unless it is configured to serve unstable ones.</summary>
+    /// <summary>Kafka closes the connection on version 6, unless unstable API versions are enabled.</summary>
     private const short HighestStableInitProducerId = 5;
     private const int RandomRequests = 80;
 

@@ -6,7 +6,8 @@ using Xunit.Abstractions;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Compares what quotas and tuned clients cause at both brokers: bytes delivered and read, requests made, and pauses.
+/// Compares the effects of quotas and fetch settings on Kafka and Milena: bytes sent and read, request counts, and
+/// throttle times.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper output)
@@ -14,12 +15,12 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
 {
     private const sbyte GroupResource = 32;
 
-    /// <summary>With the long windows, this makes a burst of 1 MB.</summary>
+    /// <summary>With the quota windows of <see cref="LongWindows"/>, this rate allows a burst of 1 MB.</summary>
     private const int BytesPerSecond = 1000;
 
     /// <summary>
-    /// Long windows, so that the speed of the machine hardly changes what a quota allows. No scrubber adds to the
-    /// reads.
+    /// Uses long quota windows, so that machine speed hardly affects the results. Disables the scrubber, whose reads
+    /// would distort the measurements.
     /// </summary>
     public sealed class LongWindows()
         : Peers(
@@ -237,6 +238,7 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
 
     private static void Join(Task task) => task.InTime().GetAwaiter().GetResult();
 
+    /// <summary>Asserts that Milena's result is within a relative tolerance of Kafka's.</summary>
     private void AssertClose(double tolerance, Func<ObservedBroker, long> experiment)
     {
         var (kafka, milena) = Observe(experiment);
@@ -245,8 +247,8 @@ public sealed class EffectTests(EffectTests.LongWindows peers, ITestOutputHelper
     }
 
     /// <summary>
-    /// Milena reads records twice, to check and to send them. The rest of the margin is for the background work of
-    /// both.
+    /// Allows Milena eight times Kafka's bytes read. Milena reads records twice, to verify and to send them, and the
+    /// rest of the margin covers background work in both brokers.
     /// </summary>
     private void AssertReads(Func<ObservedBroker, long> experiment)
     {

@@ -5,12 +5,11 @@ using Milena.Protocol;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Random requests, valid and invalid, about three topics and two groups that no other run touches; the same for the
-/// same seed.
+/// Generates a reproducible sequence of valid and invalid requests. Each seed has its own three topics and two groups.
 /// </summary>
 /// <remarks>
-/// What the controller would change is only validated: a broker learns of a change a moment after its client, and when
-/// is not a matter of agreement.
+/// Metadata changes are sent as validate-only. A broker applies a real change shortly after the response, and Kafka and
+/// Milena need not agree on that timing.
 /// </remarks>
 public sealed class GeneratedRequests(int seed)
 {
@@ -20,19 +19,18 @@ public sealed class GeneratedRequests(int seed)
     private readonly string[] _topics = [$"plain-{seed}", $"stamped-{seed}", $"compacted-{seed}"];
     private readonly string[] _groups = [$"group-a-{seed}", $"group-b-{seed}"];
 
-    /// <summary>Makes the topics, on one side.</summary>
+    /// <summary>Creates the topics and groups on the session's broker.</summary>
     public void Prepare(Session session)
     {
         session.Topic(_topics[0], 2, ("max.message.bytes", "4000"));
         session.Topic(_topics[1], 2, ("message.timestamp.type", "LogAppendTime"));
         session.Topic(_topics[2], 2, ("cleanup.policy", "compact"));
         Scenarios.AwaitGroupCoordinators(session);
-        // Both groups are there from the start: a commit that is refused makes a group in Kafka's memory, and none
-        // here.
+        // Create the groups up front, because a rejected commit creates a group in Kafka's memory but not in Milena.
         Array.ForEach(_groups, group => Scenarios.CommitOffset(session, group, _topics[0]));
     }
 
-    /// <returns>The API, its version, and the request, which asks its side for ids that are its own.</returns>
+    /// <returns>The API, its version, and a factory that builds the request with one broker's topic ids.</returns>
     public (ApiKey Key, short Version, Func<Session, IRequestMessage> Request) Next()
     {
         Func<short, Func<Session, IRequestMessage>> make;
@@ -66,7 +64,7 @@ public sealed class GeneratedRequests(int seed)
 
     private int PickEpoch() => PickOne(-1, -1, 0, 0, 1, 7);
 
-    /// <summary>The id of a topic on the side that is asked; of one that is not there, an id that nobody has.</summary>
+    /// <summary>Returns the topic's id on the session's broker, or an unused id for the nonexistent topic.</summary>
     private static Guid IdOf(Session session, string topic) =>
         topic == "no-such-topic" ? new Guid(1, 2, 3, [4, 5, 6, 7, 8, 9, 10, 11]) : session.Topic(topic);
 
@@ -87,7 +85,7 @@ public sealed class GeneratedRequests(int seed)
                 {
                     Name = nameInRequest,
                     TopicId = version >= 13 ? IdOf(session, topic) : Guid.Empty,
-                    // Brokers stamp what they are sent, so each side gets bytes of its own.
+                    // Brokers write offsets and timestamps into a batch, so each broker gets its own copy.
                     PartitionData = [new() { Index = partition, Records = new Records(records.ToArray()) }],
                 },
             ],
@@ -101,7 +99,7 @@ public sealed class GeneratedRequests(int seed)
             return Wrong.All[_random.Next(Wrong.All.Length)].Make();
         }
 
-        // zstd is left out: whether it is understood depends on the version, which a scenario looks at.
+        // Omit zstd: support for it depends on the API version, and a fixed scenario covers that.
         var codec = PickOne(
             CompressionCodec.None,
             CompressionCodec.None,
@@ -187,8 +185,8 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    // Times that a broker stamped are its own; and of the largest timestamp Kafka tells even when its
-                    // record was deleted.
+                    // Omit the LogAppendTime topic, whose timestamps differ between the brokers. Omit the max-timestamp
+                    // query too, because Kafka reports that timestamp even if its record was deleted.
                     Name = PickOne(_topics[0], _topics[2], "no-such-topic"),
                     Partitions =
                     [
@@ -285,7 +283,7 @@ public sealed class GeneratedRequests(int seed)
         var group = PickGroup();
         var topic = PickTopic();
         var partition = PickPartition();
-        var all = version >= 2 && _random.Next(3) == 0;
+        var fetchesAllTopics = version >= 2 && _random.Next(3) == 0;
         return session =>
         {
             if (version < 8)
@@ -293,12 +291,12 @@ public sealed class GeneratedRequests(int seed)
                 return new OffsetFetchRequest
                 {
                     GroupId = group,
-                    Topics = all ? null : [new() { Name = topic, PartitionIndexes = [partition] }],
+                    Topics = fetchesAllTopics ? null : [new() { Name = topic, PartitionIndexes = [partition] }],
                 };
             }
 
             var request = new OffsetFetchRequest { Groups = [new() { GroupId = group, Topics = null }] };
-            if (!all)
+            if (!fetchesAllTopics)
             {
                 var name = version >= 10 ? "" : topic;
                 var topicId = version >= 10 ? IdOf(session, topic) : Guid.Empty;

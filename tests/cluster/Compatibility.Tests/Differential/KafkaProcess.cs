@@ -5,15 +5,15 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Apache Kafka, one broker with its controller, from the jars in <c>KAFKA_LIBS</c>; with a folder of its own.
+/// Runs Apache Kafka as a combined broker and controller in a temporary folder, from the jars in <c>KAFKA_LIBS</c>.
 /// </summary>
 public sealed class KafkaProcess : IDisposable
 {
     public const string ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ";
 
     /// <summary>
-    /// With it, no pause of the machine fences the broker. Not for <see cref="Restart"/>, which waits for the old
-    /// session.
+    /// A setting that keeps a stalled machine from fencing the broker. Do not combine it with <see cref="Restart"/>,
+    /// which has to wait for the old session to expire.
     /// </summary>
     public const string LongSession = "broker.session.timeout.ms=600000";
 
@@ -41,7 +41,7 @@ public sealed class KafkaProcess : IDisposable
                 "node.id=1",
                 $"{listeners},CONTROLLER://127.0.0.1:{_controllerPort}",
             ];
-            // A quorum whose voters can be changed, as Milena's are.
+            // Format a dynamic quorum, whose voters can be changed as in Milena.
             quorumOption = "--standalone";
         }
 
@@ -70,7 +70,7 @@ public sealed class KafkaProcess : IDisposable
 
     public int ProcessId => _process.Id;
 
-    /// <summary>Where its partitions' folders lie.</summary>
+    /// <summary>The log directory.</summary>
     public string Data => Path.Combine(_folder, "data");
 
     private string Properties => Path.Combine(_folder, "server.properties");
@@ -78,7 +78,7 @@ public sealed class KafkaProcess : IDisposable
     /// <summary>Starts broker 2 of this broker's cluster.</summary>
     public KafkaProcess StartSecondBroker() => new(first: this, []);
 
-    /// <summary>As <c>kill -9</c>, and a start with the same data.</summary>
+    /// <summary>Kills the process and starts it again with the same data.</summary>
     public void Restart()
     {
         _process.Dispose();
@@ -86,11 +86,11 @@ public sealed class KafkaProcess : IDisposable
         Wait.Until(Responds);
     }
 
-    /// <summary>As SIGTERM; waits for the end.</summary>
+    /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     public void Stop() => _process.Stop();
 
     /// <summary>Runs one of Kafka's own tools.</summary>
-    /// <returns>What it printed.</returns>
+    /// <returns>The tool's standard output.</returns>
     public static string RunTool(string mainClass, params string[] arguments) =>
         ExternalProgram.Run(
             "java",

@@ -6,14 +6,15 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>The files of a partition that both were sent the same batches for.</summary>
+/// <summary>Sends the same batches to Kafka and Milena, and compares the partition's files.</summary>
 [Trait("Set", "Full")]
 public sealed class LogDirectoryTests
 {
     private const string Topic = "kept";
     private const long Now = 1_700_000_000_000;
-    // Its records are years old: on a machine that takes half a minute over this, retention would have deleted the
-    // first segments.
+
+    // Retention is off because the timestamps are years old. In a run that takes over half a minute, a retention check
+    // would delete the first segments.
     private static readonly (string, string)[] Settings =
         [("segment.bytes", "1048576"), ("index.interval.bytes", "1000"), ("retention.ms", "-1")];
 
@@ -29,16 +30,16 @@ public sealed class LogDirectoryTests
         kafka.Stop();
         Assert.Equal(0, milena.Stop());
 
-        var written = Path.Combine(kafka.Data, $"{Topic}-0");
-        var ours = Path.Combine(milena.Data, $"{Topic}-0");
-        var segments = ListFileNames(written, "*.log");
+        var kafkaFolder = Path.Combine(kafka.Data, $"{Topic}-0");
+        var milenaFolder = Path.Combine(milena.Data, $"{Topic}-0");
+        var segments = ListFileNames(kafkaFolder, "*.log");
         Assert.True(segments.Length > 1, "the test is about more than one segment");
-        Assert.Equal(segments, ListFileNames(ours, "*.log"));
-        Assert.Equal(Dump(written), Dump(ours));
+        Assert.Equal(segments, ListFileNames(milenaFolder, "*.log"));
+        Assert.Equal(Dump(kafkaFolder), Dump(milenaFolder));
 
-        var records = ReadRecords(written);
+        var records = ReadRecords(kafkaFolder);
         Assert.NotEmpty(records);
-        Assert.Equal(records, ReadRecords(ours));
+        Assert.Equal(records, ReadRecords(milenaFolder));
     }
 
     private static void Write(int port)
@@ -87,7 +88,7 @@ public sealed class LogDirectoryTests
         [.. Directory.GetFiles(folder, pattern).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
 
     /// <summary>
-    /// What Kafka's own tool says of the segments, their indexes, and every record; without the folder's name.
+    /// Dumps the segments, indexes and records with Kafka's tool, and removes the folder's path from the output.
     /// </summary>
     private static string Dump(string folder)
     {

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Each role in a process of its own, on a cluster that is only a broker.</summary>
+/// <summary>Runs each service role in a separate process, against a cluster that provides only the broker.</summary>
 [Trait("Set", "Full")]
 public sealed class NodeWithoutBrokerTests : IDisposable
 {
@@ -62,7 +62,7 @@ public sealed class NodeWithoutBrokerTests : IDisposable
         string[] services = [.. schemas, "--set", $"milena.client.connect.url={connect}"];
         var health = $"127.0.0.1:{FreePorts.One()}";
         var rest = Start(brokers, "rest", [.. schemas, "--metrics-listen", health]);
-        // Both have the default node id. The second reads the topic of schemas itself.
+        // Both SQL servers have the default node id. The second has no registry URL and reads the schemas topic directly.
         string[] servers = [Start(brokers, "sql", services), Start(brokers, "sql")];
         var console = Start(brokers, "console", [.. services, "--set", $"milena.client.ksql.url={servers[0]}"]);
         using var first = new SqlClient(servers[0]).With("auto.offset.reset", "earliest");
@@ -101,11 +101,13 @@ public sealed class NodeWithoutBrokerTests : IDisposable
             page => page.Contains("of 1 in the cluster", StringComparison.Ordinal));
         Assert.Equal(HttpStatusCode.NotFound, await StatusAsync($"http://{health}/drain"));
         Assert.Contains("process_", await _http.GetStringAsync($"http://{health}/metrics"), StringComparison.Ordinal);
+
+        // Stop all nodes except the REST proxy, whose health port the caller may still use.
         Assert.All(_nodes.Where(node => node != _nodes[2]).Reverse(), node => Assert.Equal(0, node.Stop()));
         return $"http://{health}";
     }
 
-    /// <returns>The error while the query's partitions move between the nodes.</returns>
+    /// <returns>The totals, or the error message if the query fails, as it can during a rebalance.</returns>
     private static async Task<string> TotalsAsync(SqlClient server)
     {
         try

@@ -5,14 +5,14 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>One side of a comparison of effects.</summary>
+/// <summary>A Kafka or Milena broker on which a test runs an experiment and measures the effect.</summary>
 public sealed class ObservedBroker(int port, int processId) : IDisposable
 {
     /// <summary>A connection without a quota.</summary>
     public Session Admin { get; } = new("127.0.0.1", port);
 
     /// <summary>
-    /// What the process has read so far, as Linux counts it. Bytes that it sends straight from a file count too.
+    /// The total bytes that the process has read, as Linux reports them. Includes bytes sent directly from files.
     /// </summary>
     public long BytesRead =>
         long.Parse(File.ReadLines($"/proc/{processId}/io").First().Split(' ')[1], CultureInfo.InvariantCulture);
@@ -29,7 +29,7 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
 
     public WireClient Connect(string clientId) => new("127.0.0.1", port) { ClientId = clientId };
 
-    /// <summary>Sends a request on a new connection, which no earlier throttle time holds back.</summary>
+    /// <summary>Sends a request on a new connection, so that an earlier throttle time does not delay it.</summary>
     public T SendAs<T>(string clientId, ApiKey key, short version, IRequestMessage request)
     {
         using var client = Connect(clientId);
@@ -89,8 +89,9 @@ public sealed class ObservedBroker(int port, int processId) : IDisposable
     public void Dispose() => Admin.Dispose();
 
     /// <summary>
-    /// Kafka describes a change before it applies it. It may apply the first of these topics in the same step as the
-    /// change, but not the second.
+    /// Waits until the last change is in effect. Describing the change is not enough, because Kafka reports it before
+    /// applying it. Two new topics serve as a barrier: Kafka may apply the first in the same step as the change, but
+    /// applies the second only afterwards.
     /// </summary>
     private void AwaitMetadata()
     {

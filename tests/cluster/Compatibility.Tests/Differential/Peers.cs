@@ -4,11 +4,11 @@ using Milena.Support;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Both systems, started once, with the same settings.</summary>
+/// <summary>A fixture that starts Kafka and Milena with the same settings, and compares their responses.</summary>
 public class Peers : IDisposable
 {
     /// <summary>
-    /// Records are years old here, so that retention, which works at its own times, would take them away.
+    /// Retention is off, because the test records have old timestamps and would be deleted at unpredictable times.
     /// </summary>
     private static readonly string[] Settings =
     [
@@ -50,13 +50,13 @@ public class Peers : IDisposable
     {
     }
 
-    /// <param name="settings">Beside those that all comparisons have.</param>
+    /// <param name="settings">Broker settings in addition to the common ones.</param>
     protected Peers(string[] settings)
     {
         if (KafkaProcess.Libraries is not null)
         {
-            // By default Kafka reports a group's write as failed after 5 s, and may still apply it.
-            // It also forgets the producers of old records every ten minutes, even in the middle of a comparison.
+            // By default, Kafka reports a group coordinator write as failed after 5 s, but may still apply it. Every ten
+            // minutes it also expires producers with old timestamps, even in the middle of a comparison.
             string[] timers =
             [
                 KafkaProcess.LongSession,
@@ -70,7 +70,7 @@ public class Peers : IDisposable
     }
 
     /// <summary>
-    /// Sends the requests of one API and version to both, over a connection each, and compares the responses.
+    /// Sends the requests of one API and version to Kafka and to Milena, and asserts that the responses match.
     /// </summary>
     public void Compare(string name, ApiKey key, short version, IEnumerable<Func<Session, IRequestMessage>> steps) =>
         Compare(name, _ => { }, steps.Select(step => (key, version, step)));
@@ -130,7 +130,7 @@ public class Peers : IDisposable
         Assert.True(differences.Count == 0, string.Join('\n', differences));
     }
 
-    /// <summary>Runs the same experiment on both.</summary>
+    /// <summary>Runs the same experiment on Kafka and on Milena.</summary>
     public (T Kafka, T Milena) Observe<T>(Func<ObservedBroker, T> experiment)
     {
         Skip.If(_kafka is null, "KAFKA_LIBS names no folder of Kafka's jars");
@@ -139,7 +139,7 @@ public class Peers : IDisposable
         return (experiment(kafka), experiment(milena));
     }
 
-    /// <summary>Whether one side alone says that it is not ready.</summary>
+    /// <summary>Whether the response has a retriable error that the other broker's response lacks.</summary>
     private static bool HasUnmatchedRetriableError(List<string> response, List<string> other) =>
         response.Except(other)
             .Any(line => RetriableErrors.Any(error => line.EndsWith($"ErrorCode = {error}", StringComparison.Ordinal)));
@@ -153,7 +153,7 @@ public class Peers : IDisposable
 }
 
 /// <summary>
-/// One side of a comparison: a connection, and what earlier responses said that later requests repeat.
+/// A connection to one of the two compared brokers. Keeps topic ids and the last response for use in later requests.
 /// </summary>
 public sealed class Session(string host, int port) : IDisposable
 {
@@ -176,11 +176,11 @@ public sealed class Session(string host, int port) : IDisposable
         return Last;
     }
 
-    /// <summary>Prepares something on this side that is not compared.</summary>
+    /// <summary>Sends a setup request, whose response is not compared.</summary>
     public TResponse Prepare<TResponse>(ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage => (TResponse)_client.Ask(key, version, request)!;
 
-    /// <summary>Makes a topic, if it is not there, and says what its id is here. Each name is looked up once.</summary>
+    /// <summary>Creates the topic if needed, waits for its leaders and returns its id. The id is cached.</summary>
     public Guid Topic(string name, int partitions = 1, params (string Key, string Value)[] configs)
     {
         if (_topicIds.TryGetValue(name, out var known))
@@ -226,7 +226,7 @@ public sealed class Session(string host, int port) : IDisposable
     /// <summary>Polls until the condition holds, because the protocol has no notifications.</summary>
     public static void Await(string what, Func<bool> isSo) => Wait.Until(isSo, expected: what);
 
-    /// <summary>A leader that the metadata names may still be about to take over.</summary>
+    /// <summary>Probes the partition, because metadata can name a leader before that leader serves requests.</summary>
     private bool IsServed(string topic, int partition)
     {
         var request = new ListOffsetsRequest

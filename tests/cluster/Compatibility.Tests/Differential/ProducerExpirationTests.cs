@@ -3,8 +3,8 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// The generated records are years old. A retention check between two requests must not make a partition forget their
-/// producers.
+/// The generated records have timestamps that are years old. A retention check between two requests must not expire
+/// the state of their producers.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ProducerExpirationTests

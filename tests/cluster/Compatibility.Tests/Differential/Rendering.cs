@@ -7,12 +7,12 @@ using Milena.Protocol;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Prints a response a field a line, such as <c>Topics[0].ErrorCode = None</c>; free fields as <c>*</c> unless null or
-/// empty.
+/// Renders a message with one field per line, such as <c>Topics[0].ErrorCode = None</c>. Fields that may differ between
+/// the brokers are masked as <c>*</c>, unless they are null or empty.
 /// </summary>
 public static class Rendering
 {
-    /// <summary>Ids, times and addresses, which differ from run to run, and texts for people.</summary>
+    /// <summary>Ids, times and addresses, which differ from run to run, and human-readable messages.</summary>
     private static readonly HashSet<string> FreeFields =
     [
         "TopicId", "ClusterId", "Port", "ErrorMessage", "LogAppendTimeMs", "ProducerId", "MemberId", "Leader",
@@ -21,7 +21,7 @@ public static class Rendering
         "SessionId", "LeaderEpoch", "LogDir", "TotalBytes", "UsableBytes", "BatchIndexErrorMessage", "StatusDetail",
     ];
 
-    /// <summary>How far each log has come, and when: free where it says anything at all.</summary>
+    /// <summary>Quorum progress fields, which are masked unless they are unset (-1 or an empty id).</summary>
     private static readonly HashSet<string> FreeWhenKnown =
         [
             .. new[]
@@ -52,7 +52,7 @@ public static class Rendering
             if (property.GetIndexParameters().Length == 0)
             {
                 var value = property.GetValue(message);
-                var isFree = FreeWhenKnown.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}")
+                var isMasked = FreeWhenKnown.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}")
                     && value is not -1L
                     && !Guid.Empty.Equals(value);
                 if (property.Name == "ErrorMessage")
@@ -61,14 +61,14 @@ public static class Rendering
                 }
 
                 var fieldPath = path.Length == 0 ? property.Name : $"{path}.{property.Name}";
-                RenderValue(isFree ? "*" : value, fieldPath, property.Name, lines);
+                RenderValue(isMasked ? "*" : value, fieldPath, property.Name, lines);
             }
         }
     }
 
     /// <summary>
-    /// Without an error, a message is null or empty; Kafka's "NONE" counts as null. With an error, it is free whether
-    /// there is a text, but an empty one is still distinguished.
+    /// Without an error, Kafka's message "NONE" counts as null. With an error, a null message matches any text, but an
+    /// empty message is still distinguished.
     /// </summary>
     private static string? NormalizeErrorMessage(object message, string? text)
     {
@@ -119,7 +119,7 @@ public static class Rendering
         }
     }
 
-    /// <summary>Lists are sets to clients: they are compared in the order of what identifies their items.</summary>
+    /// <summary>Clients ignore the order of lists, so items are sorted by their identifying fields.</summary>
     private static IEnumerable<object?> SortByIdentity(IEnumerable list) => list.Cast<object?>()
         .OrderBy(RenderIdentity, StringComparer.Ordinal)
         .ThenBy(RenderAsSortKey, StringComparer.Ordinal);
@@ -136,7 +136,7 @@ public static class Rendering
         return string.Join('|', values.Select(value => string.Create(CultureInfo.InvariantCulture, $"{value,20}")));
     }
 
-    /// <summary>Where free fields alone tell items apart, such as topics by their ids.</summary>
+    /// <summary>A tie-breaker for items that are identified only by masked fields, such as topic ids.</summary>
     private static string RenderAsSortKey(object? item)
     {
         var lines = new List<string>();
@@ -149,7 +149,7 @@ public static class Rendering
     }
 
     /// <summary>
-    /// The leader epoch in a batch is the broker's, and so is the time in one that is stamped with it.
+    /// Zeroes each batch's leader epoch. With LogAppendTime, also zeroes the timestamp and the CRC that covers it.
     /// </summary>
     private static byte[] ClearBrokerAssignedFields(byte[] records)
     {
@@ -166,7 +166,7 @@ public static class Rendering
             rest = header.SizeInBytes < rest.Length ? rest[header.SizeInBytes..] : [];
         }
 
-        // What the size limit cut off before the header's end.
+        // The size limit may have cut the last batch within its header. Zero that header from the leader epoch on.
         rest[Math.Min(RecordBatchHeader.LeaderEpochAt, rest.Length)..].Clear();
         return records;
     }

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Compares the bytes that both systems copy under each replication throttle, over the same period.</summary>
+/// <summary>Compares the bytes that Kafka and Milena copy under each replication throttle in the same time.</summary>
 [Trait("Set", "Full")]
 public sealed class ReplicationThrottleTests(ITestOutputHelper output) : IDisposable
 {
@@ -70,7 +70,7 @@ public sealed class ReplicationThrottleTests(ITestOutputHelper output) : IDispos
             await admin.ReassignPartitionAsync(Partition, [1, 2]);
         }
 
-        // The time is the throttle's input, and Kafka has no clock that a test could drive.
+        // Real delays are needed, because a test cannot control Kafka's clock. Skip the initial burst, then measure.
         await Task.Delay(AveragingPeriod);
         var before = await SumReplicaSizesAsync(admin);
         await Task.Delay(4 * AveragingPeriod);

@@ -2,11 +2,12 @@ using Milena.Protocol;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Scenarios of users and quotas. Names carry the version, and what a scenario adds it takes away.</summary>
+/// <summary>Scenarios for SCRAM users and quotas. To stay independent, they use distinct names or clean up.</summary>
 public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> AlterUserScramCredentials(short version)
     {
+        // Mechanism 1 is SCRAM-SHA-256 and 2 is SCRAM-SHA-512. Valid iteration counts are 4096 to 16384.
         AlterUserScramCredentialsRequest.ScramCredentialUpsertion Add(
             string name, sbyte mechanism = 1, int iterations = 4096) =>
             new()
@@ -40,7 +41,7 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeUserScramCredentials(short version)
     {
-        DescribeUserScramCredentialsRequest Of(params string[] names) =>
+        DescribeUserScramCredentialsRequest Describe(params string[] names) =>
             new()
             {
                 Users = [.. names.Select(name => new DescribeUserScramCredentialsRequest.UserName { Name = name })],
@@ -66,17 +67,17 @@ public static partial class Scenarios
                 "user",
                 () =>
                     session.Prepare<DescribeUserScramCredentialsResponse>(
-                        ApiKey.DescribeUserScramCredentials, 0, Of("described")).Results[0].CredentialInfos.Count > 0);
-            return Of("described");
+                        ApiKey.DescribeUserScramCredentials, 0, Describe("described")).Results[0].CredentialInfos.Count > 0);
+            return Describe("described");
         };
-        yield return _ => Of("nobody");
-        yield return _ => Of("described", "described");
-        yield return _ => Of("");
+        yield return _ => Describe("nobody");
+        yield return _ => Describe("described", "described");
+        yield return _ => Describe("");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> AlterClientQuotas(short version)
     {
-        AlterClientQuotasRequest Of(
+        AlterClientQuotasRequest Alter(
             (string Type, string? Name)[] entity, params (string Key, double? Value)[] quotas) => new()
             {
                 Entries =
@@ -106,25 +107,26 @@ public static partial class Scenarios
             ],
             };
         (string, string?)[] user = [("user", $"quota-{version}")];
-        yield return _ => Of(user, ("producer_byte_rate", 1e9), ("request_percentage", 1000.5));
-        yield return _ => Of([.. user, ("client-id", null)], ("consumer_byte_rate", 1e9));
-        yield return _ => Of(user, ("no_such_rate", 1));
-        yield return _ => Of(user, ("connection_creation_rate", 1));
-        yield return _ => Of(user, ("producer_byte_rate", 0.5));
-        yield return _ => Of([], ("producer_byte_rate", 1));
-        yield return _ => Of([("user", "")], ("producer_byte_rate", 1));
-        yield return _ => Of([("group", "a")], ("producer_byte_rate", 1));
-        yield return _ => Of([.. user, ("ip", "10.0.0.1")], ("connection_creation_rate", 1));
-        yield return _ => Of([("ip", "10.0.0.1")], ("producer_byte_rate", 1));
+        yield return _ => Alter(user, ("producer_byte_rate", 1e9), ("request_percentage", 1000.5));
+        yield return _ => Alter([.. user, ("client-id", null)], ("consumer_byte_rate", 1e9));
+        yield return _ => Alter(user, ("no_such_rate", 1));
+        yield return _ => Alter(user, ("connection_creation_rate", 1));
+        yield return _ => Alter(user, ("producer_byte_rate", 0.5));
+        yield return _ => Alter([], ("producer_byte_rate", 1));
+        yield return _ => Alter([("user", "")], ("producer_byte_rate", 1));
+        yield return _ => Alter([("group", "a")], ("producer_byte_rate", 1));
+        yield return _ => Alter([.. user, ("ip", "10.0.0.1")], ("connection_creation_rate", 1));
+        yield return _ => Alter([("ip", "10.0.0.1")], ("producer_byte_rate", 1));
         yield return _ =>
-            Of(user, ("producer_byte_rate", null), ("request_percentage", null), ("consumer_byte_rate", null));
-        yield return _ => Of([.. user, ("client-id", null)], ("consumer_byte_rate", null));
+            Alter(user, ("producer_byte_rate", null), ("request_percentage", null), ("consumer_byte_rate", null));
+        yield return _ => Alter([.. user, ("client-id", null)], ("consumer_byte_rate", null));
         yield return _ => new AlterClientQuotasRequest();
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeClientQuotas(short version)
     {
-        DescribeClientQuotasRequest Of(bool strict, params (string Type, sbyte Match, string? Name)[] parts) => new()
+        // Match type 0 is an exact name, 1 the default entity, and 2 any name.
+        DescribeClientQuotasRequest Describe(bool strict, params (string Type, sbyte Match, string? Name)[] parts) => new()
         {
             Strict = strict,
             Components =
@@ -156,18 +158,18 @@ public static partial class Scenarios
                 "quota",
                 () =>
                     session.Prepare<DescribeClientQuotasResponse>(
-                        ApiKey.DescribeClientQuotas, 1, Of(true, ("client-id", 0, name))).Entries?.Count > 0);
-            return Of(false, ("client-id", 0, name));
+                        ApiKey.DescribeClientQuotas, 1, Describe(true, ("client-id", 0, name))).Entries?.Count > 0);
+            return Describe(false, ("client-id", 0, name));
         };
-        yield return _ => Of(true, ("client-id", 0, name));
-        yield return _ => Of(true, ("client-id", 0, name), ("user", 2, null));
-        yield return _ => Of(false, ("client-id", 0, "none"));
-        yield return _ => Of(false, ("client-id", 0, null));
-        yield return _ => Of(false, ("client-id", 1, name));
-        yield return _ => Of(false, ("client-id", 3, name));
-        yield return _ => Of(false, ("group", 0, name));
-        yield return _ => Of(false, ("", 0, name));
-        yield return _ => Of(false, ("client-id", 0, name), ("client-id", 2, null));
-        yield return _ => Of(false, ("client-id", 0, name), ("ip", 2, null));
+        yield return _ => Describe(true, ("client-id", 0, name));
+        yield return _ => Describe(true, ("client-id", 0, name), ("user", 2, null));
+        yield return _ => Describe(false, ("client-id", 0, "none"));
+        yield return _ => Describe(false, ("client-id", 0, null));
+        yield return _ => Describe(false, ("client-id", 1, name));
+        yield return _ => Describe(false, ("client-id", 3, name));
+        yield return _ => Describe(false, ("group", 0, name));
+        yield return _ => Describe(false, ("", 0, name));
+        yield return _ => Describe(false, ("client-id", 0, name), ("client-id", 2, null));
+        yield return _ => Describe(false, ("client-id", 0, name), ("ip", 2, null));
     }
 }

@@ -3,8 +3,8 @@ using Milena.Protocol;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Scenarios of the metadata's quorum and of feature levels. What would change them for good is refused or only
-/// checked.
+/// Scenarios for the metadata quorum and feature levels. Every request that would make a lasting change is either
+/// invalid or validate-only.
 /// </summary>
 public static partial class Scenarios
 {
@@ -17,7 +17,7 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeQuorum(short version)
     {
-        DescribeQuorumRequest Of(params (string Topic, int[] Partitions)[] topics) => new()
+        DescribeQuorumRequest Describe(params (string Topic, int[] Partitions)[] topics) => new()
         {
             Topics = [.. topics.Select(topic => new DescribeQuorumRequest.TopicData
             {
@@ -29,13 +29,13 @@ public static partial class Scenarios
                 ],
             })],
         };
-        yield return _ => Of((MetadataTopic, [0]));
-        yield return _ => Of((MetadataTopic, [1]));
-        yield return _ => Of((MetadataTopic, [0, 1]));
-        yield return _ => Of((MetadataTopic, []));
-        yield return _ => Of(("other", [0]));
-        yield return _ => Of((MetadataTopic, [0]), ("other", [0]));
-        yield return _ => Of();
+        yield return _ => Describe((MetadataTopic, [0]));
+        yield return _ => Describe((MetadataTopic, [1]));
+        yield return _ => Describe((MetadataTopic, [0, 1]));
+        yield return _ => Describe((MetadataTopic, []));
+        yield return _ => Describe(("other", [0]));
+        yield return _ => Describe((MetadataTopic, [0]), ("other", [0]));
+        yield return _ => Describe();
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> AddRaftVoter(short version)
@@ -55,19 +55,19 @@ public static partial class Scenarios
                         Port = listener.Port,
                     })],
             };
-        (string, string, ushort) somewhere = ("CONTROLLER", "127.0.0.1", 1);
-        yield return _ => Add(1, Unknown, somewhere);
-        yield return _ => Add(1, Guid.Empty, somewhere);
-        yield return _ => Add(-1, Unknown, somewhere);
+        (string, string, ushort) controllerListener = ("CONTROLLER", "127.0.0.1", 1);
+        yield return _ => Add(1, Unknown, controllerListener);
+        yield return _ => Add(1, Guid.Empty, controllerListener);
+        yield return _ => Add(-1, Unknown, controllerListener);
         yield return _ => Add(7, Unknown);
         yield return _ => Add(7, Unknown, ("OTHER", "127.0.0.1", 1));
-        yield return _ => Add(7, Unknown, somewhere);
-        yield return _ => Add(7, Unknown, somewhere, ("OTHER", "127.0.0.1", 2));
+        yield return _ => Add(7, Unknown, controllerListener);
+        yield return _ => Add(7, Unknown, controllerListener, ("OTHER", "127.0.0.1", 2));
         yield return _ =>
         {
-            var another = Add(-1, Unknown, somewhere);
-            another.ClusterId = "another";
-            return another;
+            var wrongClusterRequest = Add(-1, Unknown, controllerListener);
+            wrongClusterRequest.ClusterId = "another";
+            return wrongClusterRequest;
         };
     }
 
@@ -146,7 +146,7 @@ public static partial class Scenarios
         yield return _ => Update();
     }
 
-    /// <summary>Not topics, of which other scenarios make some at the same time.</summary>
+    /// <summary>Does not list topics, because other scenarios create topics at the same time.</summary>
     private static IEnumerable<Func<Session, IRequestMessage>> ListConfigResources(short version)
     {
         if (version == 0)
@@ -155,6 +155,7 @@ public static partial class Scenarios
             yield break;
         }
 
+        // 4 is broker, 8 broker logger, 16 client metrics and 32 group. The other types are invalid.
         foreach (var types in new sbyte[][] { [4], [8], [16], [32], [4, 8, 32], [4, 4], [1], [0], [-3], [64], [4, 99] })
         {
             yield return _ => new ListConfigResourcesRequest { ResourceTypes = [.. types] };

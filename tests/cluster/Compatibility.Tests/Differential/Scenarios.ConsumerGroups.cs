@@ -14,9 +14,9 @@ public static partial class Scenarios
         {
             AwaitGroupCoordinators(session);
             session.Topic(topic, 3);
-            foreach (var text in (string[])[group, $"static-{version}", $"regex-{version}"])
+            foreach (var groupId in (string[])[group, $"static-{version}", $"regex-{version}"])
             {
-                AwaitTopicAtCoordinator(session, text, topic);
+                AwaitTopicAtCoordinator(session, groupId, topic);
             }
 
             return CreateJoinHeartbeat(group, "one", topic);
@@ -24,12 +24,14 @@ public static partial class Scenarios
         yield return session =>
             CreateHeartbeat(group, "one", GetLastMemberEpoch(session), [0, 1, 2], session.Topic(topic));
 
-        // Another one comes, and the first gives a partition up.
+        // A second member joins, and the first member gives up a partition.
         yield return _ => CreateJoinHeartbeat(group, "two", topic);
         yield return _ => CreateHeartbeat(group, "one", 2);
         yield return session => CreateHeartbeat(group, "one", 2, [0, 1], session.Topic(topic));
         yield return _ => CreateHeartbeat(group, "two", 3);
         yield return session => CreateHeartbeat(group, "one", 3, [0, 1], session.Topic(topic));
+
+        // The second member leaves (epoch -1). Then come wrong epochs, unknown ids and other edge cases.
         yield return _ => CreateHeartbeat(group, "two", -1);
         yield return _ => CreateHeartbeat(group, "one", 3);
         yield return _ => CreateHeartbeat(group, "two", 3);
@@ -45,7 +47,7 @@ public static partial class Scenarios
         yield return _ => CreateJoinHeartbeat(group, "three", topic, instance: "");
         yield return session => CreateJoinHeartbeat(JoinClassicGroup(session, $"both-{version}"), "three", topic);
 
-        // Static members.
+        // Static members. Epoch -2 means that the member leaves temporarily.
         yield return _ => CreateJoinHeartbeat($"static-{version}", "one", topic, instance: "i");
         yield return _ => CreateJoinHeartbeat($"static-{version}", "two", topic, instance: "i");
         yield return _ => CreateHeartbeat($"static-{version}", "two", 2, instance: "i");
@@ -54,8 +56,8 @@ public static partial class Scenarios
         yield return _ => CreateHeartbeat($"static-{version}", "two", -1, instance: "i");
         if (version >= 1)
         {
-            // Kafka looks for an expression's topics after it has responded, so there must be none, and another topic
-            // must move the group.
+            // Kafka resolves a regex only after it has responded. For a deterministic result, the regex matches no
+            // topic, and a topic subscribed by name changes the group's assignment.
             yield return _ => CreateJoinHeartbeat($"regex-{version}", "one", topic, pattern: "no-such-.*");
             yield return _ => CreateJoinHeartbeat($"regex-{version}", "two", null, pattern: "(");
             yield return _ => CreateJoinHeartbeat($"regex-{version}", "two", null);
@@ -66,7 +68,7 @@ public static partial class Scenarios
     {
         var group = $"told-{version}";
         var topic = $"told-{version}";
-        ConsumerGroupDescribeRequest Of(params string[] groups) =>
+        ConsumerGroupDescribeRequest Describe(params string[] groups) =>
             new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
         yield return session =>
         {
@@ -75,40 +77,40 @@ public static partial class Scenarios
             AwaitTopicAtCoordinator(session, group, topic);
             session.Prepare<ConsumerGroupHeartbeatResponse>(
                 ApiKey.ConsumerGroupHeartbeat, 1, CreateJoinHeartbeat(group, "one", topic));
-            return Of(group);
+            return Describe(group);
         };
-        yield return _ => Of("no-such-group");
-        yield return _ => Of();
-        yield return session => Of(JoinClassicGroup(session, $"classic-{version}"));
+        yield return _ => Describe("no-such-group");
+        yield return _ => Describe();
+        yield return session => Describe(JoinClassicGroup(session, $"classic-{version}"));
         yield return session =>
         {
             session.Prepare<ConsumerGroupHeartbeatResponse>(
                 ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(group, "one", -1));
-            return Of(group);
+            return Describe(group);
         };
     }
 
     /// <summary>
-    /// Waits until the group's coordinator has heard of the topic: in Kafka, its brokers serve one earlier. The group
-    /// that asks has the same coordinator.
+    /// Waits until the group's coordinator knows the topic, which in Kafka can be later than the broker serves it.
+    /// Probes with a temporary group that has the same coordinator.
     /// </summary>
     private static void AwaitTopicAtCoordinator(Session session, string group, string topic)
     {
-        var asking = Enumerable.Range(0, 10).Select(digit => $"{group}-asking-{digit}")
+        var probeGroup = Enumerable.Range(0, 10).Select(digit => $"{group}-asking-{digit}")
             .First(name => OffsetsPartitionOf(name) == OffsetsPartitionOf(group));
         Session.Await(
             $"topic {topic} at the coordinator of {group}", () => session.Prepare<ConsumerGroupHeartbeatResponse>(
                 ApiKey.ConsumerGroupHeartbeat,
                 1,
-                CreateJoinHeartbeat(asking, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
+                CreateJoinHeartbeat(probeGroup, "asking", topic)).Assignment is { TopicPartitions.Count: > 0 });
         session.Prepare<ConsumerGroupHeartbeatResponse>(
-            ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(asking, "asking", -1));
+            ApiKey.ConsumerGroupHeartbeat, 1, CreateHeartbeat(probeGroup, "asking", -1));
         var deleted = session.Prepare<DeleteGroupsResponse>(
-            ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [asking] });
+            ApiKey.DeleteGroups, 2, new DeleteGroupsRequest { GroupsNames = [probeGroup] });
         Assert.Equal(ErrorCode.None, deleted.Results[0].ErrorCode);
     }
 
-    /// <summary>Which of the four partitions of offsets has the group, by Java's hash of its name.</summary>
+    /// <summary>Maps a group to one of the four offsets partitions, using Java's string hash.</summary>
     private static int OffsetsPartitionOf(string group) =>
         Math.Abs(group.Aggregate(0, (hash, unit) => unchecked((31 * hash) + unit)) % 4);
 

@@ -8,7 +8,7 @@ public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> FindCoordinator(short version)
     {
-        FindCoordinatorRequest Of(sbyte type, params string[] keys) => version switch
+        FindCoordinatorRequest Find(sbyte type, params string[] keys) => version switch
         {
             >= 4 => new() { KeyType = type, CoordinatorKeys = [.. keys] },
             >= 1 => new() { KeyType = type, Key = keys[0] },
@@ -17,20 +17,20 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return Of(0, $"found-{version}");
+            return Find(0, $"found-{version}");
         };
-        yield return _ => Of(0, "");
+        yield return _ => Find(0, "");
         if (version >= 4)
         {
-            yield return _ => Of(0, "one", "two", "three");
-            yield return _ => Of(0);
+            yield return _ => Find(0, "one", "two", "three");
+            yield return _ => Find(0);
         }
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> JoinGroup(short version)
     {
         var rebalanceTimeoutMs = version >= 1 ? 60_000 : -1;
-        JoinGroupRequest Of(
+        JoinGroupRequest Join(
             string group, string member = "", int session = 60_000, string type = "consumer", bool protocols = true) =>
                 new()
                 {
@@ -46,61 +46,61 @@ public static partial class Scenarios
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return Of($"join-{version}");
+            return Join($"join-{version}");
         };
         if (version >= 4)
         {
-            yield return session => Of($"join-{version}", ((JoinGroupResponse)session.Last!).MemberId);
+            yield return session => Join($"join-{version}", ((JoinGroupResponse)session.Last!).MemberId);
         }
 
-        yield return _ => Of("");
-        yield return _ => Of($"join-{version}", "nobody");
-        yield return _ => Of($"join-x-{version}", "nobody");
-        yield return _ => Of($"join-x-{version}", session: 1);
-        yield return _ => Of($"join-x-{version}", session: int.MaxValue);
-        yield return _ => Of($"join-x-{version}", type: "");
-        yield return _ => Of($"join-x-{version}", protocols: false);
-        yield return _ => Of($"join-{version}", type: "connect");
+        yield return _ => Join("");
+        yield return _ => Join($"join-{version}", "nobody");
+        yield return _ => Join($"join-x-{version}", "nobody");
+        yield return _ => Join($"join-x-{version}", session: 1);
+        yield return _ => Join($"join-x-{version}", session: int.MaxValue);
+        yield return _ => Join($"join-x-{version}", type: "");
+        yield return _ => Join($"join-x-{version}", protocols: false);
+        yield return _ => Join($"join-{version}", type: "connect");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> SyncGroup(short version)
     {
-        SyncGroupRequest Of(string group, string member) =>
+        SyncGroupRequest Sync(string group, string member) =>
             new() { GroupId = group, MemberId = member, GenerationId = 1 };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return Of("no-such-group", "nobody");
+            return Sync("no-such-group", "nobody");
         };
-        yield return _ => Of("", "nobody");
-        yield return session => Of(JoinClassicGroup(session, $"sync-{version}"), "nobody");
+        yield return _ => Sync("", "nobody");
+        yield return session => Sync(JoinClassicGroup(session, $"sync-{version}"), "nobody");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> Heartbeat(short version)
     {
-        HeartbeatRequest Of(string group, string member) =>
+        HeartbeatRequest CreateRequest(string group, string member) =>
             new() { GroupId = group, MemberId = member, GenerationId = 1 };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return Of("no-such-group", "nobody");
+            return CreateRequest("no-such-group", "nobody");
         };
-        yield return _ => Of("", "nobody");
-        yield return session => Of(JoinClassicGroup(session, $"beat-{version}"), "nobody");
+        yield return _ => CreateRequest("", "nobody");
+        yield return session => CreateRequest(JoinClassicGroup(session, $"beat-{version}"), "nobody");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> LeaveGroup(short version)
     {
-        LeaveGroupRequest Of(string group, string member) => version >= 3
+        LeaveGroupRequest Leave(string group, string member) => version >= 3
             ? new() { GroupId = group, Members = [new() { MemberId = member }] }
             : new() { GroupId = group, MemberId = member };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return Of("no-such-group", "nobody");
+            return Leave("no-such-group", "nobody");
         };
-        yield return _ => Of("", "nobody");
-        yield return session => Of(JoinClassicGroup(session, $"leave-{version}"), "nobody");
+        yield return _ => Leave("", "nobody");
+        yield return session => Leave(JoinClassicGroup(session, $"leave-{version}"), "nobody");
     }
 
     /// <summary>Offset requests identify a topic by its id from version 10 on, and by its name before.</summary>
@@ -120,7 +120,7 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> OffsetCommit(short version)
     {
         var topic = $"commit-{version}";
-        OffsetCommitRequest Of(
+        OffsetCommitRequest Commit(
             Session session,
             string group,
             long offset,
@@ -160,27 +160,27 @@ public static partial class Scenarios
         {
             AwaitGroupCoordinators(session);
             session.Topic(topic);
-            return Of(session, $"commit-{version}", 5);
+            return Commit(session, $"commit-{version}", 5);
         };
-        yield return session => Of(session, $"commit-{version}", 6, metadata: null);
-        yield return session => Of(session, $"commit-{version}", 6, name: "no-such-topic");
-        yield return session => Of(session, $"commit-{version}", 6, partition: 8);
-        yield return session => Of(session, $"commit-{version}", 6, metadata: new string('x', 5000));
-        yield return session => Of(session, $"commit-{version}", 6, generation: 3, member: "nobody");
-        yield return session => Of(session, $"commit-none-{version}", 6, generation: 3, member: "nobody");
-        yield return session => Of(session, $"commit-{version}", -5);
-        yield return session => Of(session, "", 5);
+        yield return session => Commit(session, $"commit-{version}", 6, metadata: null);
+        yield return session => Commit(session, $"commit-{version}", 6, name: "no-such-topic");
+        yield return session => Commit(session, $"commit-{version}", 6, partition: 8);
+        yield return session => Commit(session, $"commit-{version}", 6, metadata: new string('x', 5000));
+        yield return session => Commit(session, $"commit-{version}", 6, generation: 3, member: "nobody");
+        yield return session => Commit(session, $"commit-none-{version}", 6, generation: 3, member: "nobody");
+        yield return session => Commit(session, $"commit-{version}", -5);
+        yield return session => Commit(session, "", 5);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> OffsetFetch(short version)
     {
         var group = $"offsets-{version}";
         var topic = $"offsets-{version}";
-        OffsetFetchRequest Of(Session session, string of, bool all, string? name = null)
+        OffsetFetchRequest FetchOffsets(Session session, string groupId, bool all, string? name = null)
         {
             if (version >= 8)
             {
-                var request = new OffsetFetchRequest { Groups = [new() { GroupId = of, Topics = null }] };
+                var request = new OffsetFetchRequest { Groups = [new() { GroupId = groupId, Topics = null }] };
                 if (!all)
                 {
                     var (topicName, topicId) = IdentifyTopic(session, version, topic, name);
@@ -195,7 +195,7 @@ public static partial class Scenarios
 
             return new()
             {
-                GroupId = of,
+                GroupId = groupId,
                 Topics = all ? null : [new() { Name = name ?? topic, PartitionIndexes = [0, 1, 7] }],
             };
         }
@@ -204,79 +204,79 @@ public static partial class Scenarios
         {
             AwaitGroupCoordinators(session);
             CommitOffset(session, group, topic);
-            return Of(session, group, all: false);
+            return FetchOffsets(session, group, all: false);
         };
         if (version >= 2)
         {
-            yield return session => Of(session, group, all: true);
-            yield return session => Of(session, "no-such-group", all: true);
+            yield return session => FetchOffsets(session, group, all: true);
+            yield return session => FetchOffsets(session, "no-such-group", all: true);
         }
 
-        yield return session => Of(session, "no-such-group", all: false);
-        yield return session => Of(session, group, all: false, name: "no-such-topic");
-        yield return session => Of(session, "", all: false);
+        yield return session => FetchOffsets(session, "no-such-group", all: false);
+        yield return session => FetchOffsets(session, group, all: false, name: "no-such-topic");
+        yield return session => FetchOffsets(session, "", all: false);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> OffsetDelete(short version)
     {
         var group = $"forget-{version}";
         var topic = $"forget-{version}";
-        OffsetDeleteRequest Of(string of, string name, int partition) => new()
+        OffsetDeleteRequest Delete(string groupId, string name, int partition) => new()
         {
-            GroupId = of,
+            GroupId = groupId,
             Topics = [new() { Name = name, Partitions = [new() { PartitionIndex = partition }] }],
         };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
             CommitOffset(session, group, topic);
-            return Of(group, topic, 0);
+            return Delete(group, topic, 0);
         };
-        yield return _ => Of(group, topic, 9);
-        yield return _ => Of(group, "no-such-topic", 0);
-        yield return _ => Of("no-such-group", topic, 0);
+        yield return _ => Delete(group, topic, 9);
+        yield return _ => Delete(group, "no-such-topic", 0);
+        yield return _ => Delete("no-such-group", topic, 0);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeGroups(short version)
     {
-        DescribeGroupsRequest Of(params string[] groups) =>
+        DescribeGroupsRequest Describe(params string[] groups) =>
             new() { Groups = [.. groups], IncludeAuthorizedOperations = version >= 3 };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
             CommitOffset(session, $"described-{version}", $"described-{version}");
-            return Of($"described-{version}");
+            return Describe($"described-{version}");
         };
-        yield return _ => Of("no-such-group");
-        yield return _ => Of();
-        yield return _ => Of($"described-{version}", "no-such-group");
+        yield return _ => Describe("no-such-group");
+        yield return _ => Describe();
+        yield return _ => Describe($"described-{version}", "no-such-group");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DeleteGroups(short version)
     {
-        DeleteGroupsRequest Of(params string[] groups) => new() { GroupsNames = [.. groups] };
+        DeleteGroupsRequest Delete(params string[] groups) => new() { GroupsNames = [.. groups] };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
             CommitOffset(session, $"gone-{version}", $"gone-{version}");
-            return Of($"gone-{version}", "no-such-group");
+            return Delete($"gone-{version}", "no-such-group");
         };
-        yield return _ => Of($"gone-{version}");
-        yield return session => Of(JoinClassicGroup(session, $"busy-{version}"));
-        yield return _ => Of("");
+        yield return _ => Delete($"gone-{version}");
+        yield return session => Delete(JoinClassicGroup(session, $"busy-{version}"));
+        yield return _ => Delete("");
     }
 
     internal static void AwaitGroupCoordinators(Session session)
     {
-        // The offsets topic is made on the way, and its coordinators load a moment later, each at its own time. These
-        // groups lie in its four partitions.
+        // The first FindCoordinator creates the offsets topic, whose partitions then load independently. These four
+        // group ids cover all four partitions.
         foreach (var group in (string[])["a", "b", "c", "d"])
         {
             Session.Await($"coordinator of the group {group}", () =>
             {
                 var found = session.Prepare<FindCoordinatorResponse>(
                     ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { CoordinatorKeys = [group] });
-                // Heartbeats succeed also while it loads.
+                // Probe with DescribeGroups, because heartbeats succeed even while the coordinator is loading.
                 var described = session.Prepare<DescribeGroupsResponse>(
                     ApiKey.DescribeGroups, 5, new DescribeGroupsRequest { Groups = [group] });
                 return found.Coordinators[0].ErrorCode == ErrorCode.None
@@ -304,7 +304,7 @@ public static partial class Scenarios
         Assert.Equal(ErrorCode.None, committed.Topics[0].Partitions[0].ErrorCode);
     }
 
-    /// <summary>A group with one member, which has its assignment.</summary>
+    /// <summary>Creates a stable classic group with one member, and returns the group id.</summary>
     private static string JoinClassicGroup(Session session, string group)
     {
         var join = new JoinGroupRequest

@@ -9,7 +9,7 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> Produce(short version)
     {
         var topic = $"produce-{version}";
-        ProduceRequest To(string name, Guid id, int partition, byte[]? batch, short acks = -1)
+        ProduceRequest ProduceTo(string name, Guid id, int partition, byte[]? batch, short acks = -1)
         {
             var topicName = version >= 13 ? "" : name;
             var topicId = version >= 13 ? id : Guid.Empty;
@@ -30,43 +30,43 @@ public static partial class Scenarios
             };
         }
 
-        Func<Session, IRequestMessage> Batch(Func<byte[]> make) =>
-            session => To(topic, session.Topic(topic), 0, make());
-        yield return Batch(() => Wrong.Batch());
+        Func<Session, IRequestMessage> ProduceBatch(Func<byte[]> make) =>
+            session => ProduceTo(topic, session.Topic(topic), 0, make());
+        yield return ProduceBatch(() => Wrong.Batch());
         foreach (var codec in Enum.GetValues<CompressionCodec>())
         {
-            yield return Batch(() => Wrong.Batch(codec));
+            yield return ProduceBatch(() => Wrong.Batch(codec));
         }
 
         foreach (var (_, make) in Wrong.All)
         {
-            yield return Batch(make);
+            yield return ProduceBatch(make);
         }
 
-        yield return session => To(topic, session.Topic(topic), 5, Wrong.Batch());
-        yield return session => To(topic, session.Topic(topic), -1, Wrong.Batch());
-        yield return _ => To("no-such-topic", Guid.NewGuid(), 0, Wrong.Batch());
-        yield return session => To(topic, session.Topic(topic), 0, Wrong.Batch(), acks: 2);
-        yield return session => To(topic, session.Topic(topic), 0, []);
-        yield return session => To(
+        yield return session => ProduceTo(topic, session.Topic(topic), 5, Wrong.Batch());
+        yield return session => ProduceTo(topic, session.Topic(topic), -1, Wrong.Batch());
+        yield return _ => ProduceTo("no-such-topic", Guid.NewGuid(), 0, Wrong.Batch());
+        yield return session => ProduceTo(topic, session.Topic(topic), 0, Wrong.Batch(), acks: 2);
+        yield return session => ProduceTo(topic, session.Topic(topic), 0, []);
+        yield return session => ProduceTo(
             $"compacted-{version}",
             session.Topic($"compacted-{version}", 1, ("cleanup.policy", "compact")),
             0,
             Wrong.Batch());
-        yield return session => To(
+        yield return session => ProduceTo(
             $"small-{version}", session.Topic($"small-{version}", 1, ("max.message.bytes", "100")), 0, Wrong.Batch());
         yield return session =>
-            To($"stamped-{version}", session.Topic(
+            ProduceTo($"stamped-{version}", session.Topic(
                 $"stamped-{version}", 1, ("message.timestamp.type", "LogAppendTime")), 0, Wrong.Batch());
         yield return session =>
-            To($"young-{version}", session.Topic(
+            ProduceTo($"young-{version}", session.Topic(
                 $"young-{version}", 1, ("message.timestamp.before.max.ms", "1000")), 0, Wrong.Batch());
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> Fetch(short version)
     {
         var topic = $"fetch-{version}";
-        FetchRequest From(
+        FetchRequest FetchFrom(
             Session session,
             long offset,
             int partition = 0,
@@ -107,24 +107,24 @@ public static partial class Scenarios
         yield return session =>
         {
             FillTopic(session, topic);
-            return From(session, 0);
+            return FetchFrom(session, 0);
         };
-        yield return session => From(session, 3);
-        yield return session => From(session, 6);
-        yield return session => From(session, 7);
-        yield return session => From(session, -1);
-        yield return session => From(session, 0, partition: 9);
-        yield return session => From(session, 0, name: "no-such-topic", id: Guid.NewGuid());
-        yield return session => From(session, 0, maxBytes: 1, partitionMaxBytes: 1);
-        yield return session => From(session, 0, partitionMaxBytes: 0);
-        yield return session => From(session, 0, isolation: 1);
-        yield return session => From(session, 0, epoch: 99);
+        yield return session => FetchFrom(session, 3);
+        yield return session => FetchFrom(session, 6);
+        yield return session => FetchFrom(session, 7);
+        yield return session => FetchFrom(session, -1);
+        yield return session => FetchFrom(session, 0, partition: 9);
+        yield return session => FetchFrom(session, 0, name: "no-such-topic", id: Guid.NewGuid());
+        yield return session => FetchFrom(session, 0, maxBytes: 1, partitionMaxBytes: 1);
+        yield return session => FetchFrom(session, 0, partitionMaxBytes: 0);
+        yield return session => FetchFrom(session, 0, isolation: 1);
+        yield return session => FetchFrom(session, 0, epoch: 99);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> ListOffsets(short version)
     {
         var topic = $"places-{version}";
-        ListOffsetsRequest At(
+        ListOffsetsRequest ListAt(
             long timestamp, int partition = 0, string? name = null, sbyte isolation = 0, int epoch = -1)
         {
             var requestedPartition = new ListOffsetsRequest.ListOffsetsPartition
@@ -144,33 +144,35 @@ public static partial class Scenarios
         yield return session =>
         {
             FillTopic(session, topic);
-            return At(-1);
+            return ListAt(-1);
         };
+
+        // Negative timestamps are special queries, such as -1 for the latest and -2 for the earliest offset.
         for (var timestamp = -7L; timestamp <= 0; timestamp++)
         {
-            var asked = timestamp;
-            yield return _ => At(asked);
+            var capturedTimestamp = timestamp;
+            yield return _ => ListAt(capturedTimestamp);
         }
 
-        yield return _ => At(Now);
-        yield return _ => At(Now + 2);
-        yield return _ => At(Now + 1_000_000);
-        yield return _ => At(-1, isolation: 1);
-        yield return _ => At(-1, partition: 5);
-        yield return _ => At(-1, name: "no-such-topic");
-        yield return _ => At(-1, epoch: 77);
+        yield return _ => ListAt(Now);
+        yield return _ => ListAt(Now + 2);
+        yield return _ => ListAt(Now + 1_000_000);
+        yield return _ => ListAt(-1, isolation: 1);
+        yield return _ => ListAt(-1, partition: 5);
+        yield return _ => ListAt(-1, name: "no-such-topic");
+        yield return _ => ListAt(-1, epoch: 77);
         yield return _ =>
         {
-            var twice = At(-1);
-            twice.Topics[0].Partitions.Add(new() { PartitionIndex = 0, Timestamp = -2 });
-            return twice;
+            var duplicateRequest = ListAt(-1);
+            duplicateRequest.Topics[0].Partitions.Add(new() { PartitionIndex = 0, Timestamp = -2 });
+            return duplicateRequest;
         };
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> OffsetForLeaderEpoch(short version)
     {
         var topic = $"epochs-{version}";
-        OffsetForLeaderEpochRequest Of(int epoch, int current = -1, int partition = 0) => new()
+        OffsetForLeaderEpochRequest QueryEpoch(int epoch, int current = -1, int partition = 0) => new()
         {
             ReplicaId = -1,
             Topics =
@@ -185,18 +187,18 @@ public static partial class Scenarios
         yield return session =>
         {
             FillTopic(session, topic);
-            return Of(0);
+            return QueryEpoch(0);
         };
-        yield return _ => Of(-1);
-        yield return _ => Of(50);
-        yield return _ => Of(0, current: 50);
-        yield return _ => Of(0, partition: 5);
+        yield return _ => QueryEpoch(-1);
+        yield return _ => QueryEpoch(50);
+        yield return _ => QueryEpoch(0, current: 50);
+        yield return _ => QueryEpoch(0, partition: 5);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DeleteRecords(short version)
     {
         var topic = $"cut-{version}";
-        DeleteRecordsRequest Below(long offset, int partition = 0, string? name = null) => new()
+        DeleteRecordsRequest DeleteBelow(long offset, int partition = 0, string? name = null) => new()
         {
             TimeoutMs = 60_000,
             Topics =
@@ -207,20 +209,20 @@ public static partial class Scenarios
         yield return session =>
         {
             FillTopic(session, topic);
-            return Below(2);
+            return DeleteBelow(2);
         };
-        yield return _ => Below(1);
-        yield return _ => Below(7);
-        yield return _ => Below(-2);
-        yield return _ => Below(-1);
-        yield return _ => Below(0, partition: 5);
-        yield return _ => Below(0, name: "no-such-topic");
+        yield return _ => DeleteBelow(1);
+        yield return _ => DeleteBelow(7);
+        yield return _ => DeleteBelow(-2);
+        yield return _ => DeleteBelow(-1);
+        yield return _ => DeleteBelow(0, partition: 5);
+        yield return _ => DeleteBelow(0, name: "no-such-topic");
         foreach (var (name, policy) in new[] { ("compacted", "compact"), ("spaced", " compact ") })
         {
             yield return session =>
             {
                 session.Topic($"cut-{name}-{version}", 1, ("cleanup.policy", policy));
-                return Below(0, name: $"cut-{name}-{version}");
+                return DeleteBelow(0, name: $"cut-{name}-{version}");
             };
         }
     }
@@ -229,7 +231,7 @@ public static partial class Scenarios
     {
         yield return session =>
         {
-            // The first block of ids may still be on its way to the broker.
+            // The broker may still be waiting for its first block of producer ids.
             Session.Await("a producer id", () => session.Prepare<InitProducerIdResponse>(
                 ApiKey.InitProducerId, 4,
                 new InitProducerIdRequest

@@ -10,24 +10,24 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> ShareGroupHeartbeat(short version)
     {
-        static ShareGroupHeartbeatRequest Of(
+        static ShareGroupHeartbeatRequest CreateRequest(
             string group, int epoch, string member = Member, List<string>? topics = null) =>
             new() { GroupId = group, MemberId = member, MemberEpoch = epoch, SubscribedTopicNames = topics };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
-            return Of("", 0, topics: ["none"]);
+            return CreateRequest("", 0, topics: ["none"]);
         };
-        yield return _ => Of("share", 0, member: "", topics: ["none"]);
-        yield return _ => Of("share", 0);
-        yield return _ => Of("share", 0, topics: []);
-        yield return _ => Of("share", 1);
-        yield return _ => Of("share", -1);
-        yield return _ => Of("share", -2);
-        yield return _ => Of("share", 0, topics: ["no-such-topic"]);
-        yield return _ => Of("share", 1, member: "AAAAAAAAAAAAAAAAAAAAAg");
-        yield return _ => Of("share", 100);
-        yield return _ => Of("share", -1);
+        yield return _ => CreateRequest("share", 0, member: "", topics: ["none"]);
+        yield return _ => CreateRequest("share", 0);
+        yield return _ => CreateRequest("share", 0, topics: []);
+        yield return _ => CreateRequest("share", 1);
+        yield return _ => CreateRequest("share", -1);
+        yield return _ => CreateRequest("share", -2);
+        yield return _ => CreateRequest("share", 0, topics: ["no-such-topic"]);
+        yield return _ => CreateRequest("share", 1, member: "AAAAAAAAAAAAAAAAAAAAAg");
+        yield return _ => CreateRequest("share", 100);
+        yield return _ => CreateRequest("share", -1);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> ShareGroupDescribe(short version)
@@ -42,7 +42,7 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> ShareFetch(short version)
     {
-        static ShareFetchRequest Of(Guid topic, int epoch, string group = "fetching") => new()
+        static ShareFetchRequest CreateRequest(Guid topic, int epoch, string group = "fetching") => new()
         {
             GroupId = group,
             MemberId = Member,
@@ -54,24 +54,24 @@ public static partial class Scenarios
                 ? []
                 : [new() { TopicId = topic, Partitions = [new() { PartitionIndex = 0 }] }],
         };
-        yield return _ => Of(Guid.Empty, 1);
-        yield return _ => Of(Guid.Empty, -1);
-        yield return _ => Of(Guid.Empty, 7);
+        yield return _ => CreateRequest(Guid.Empty, 1);
+        yield return _ => CreateRequest(Guid.Empty, -1);
+        yield return _ => CreateRequest(Guid.Empty, 7);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> ShareAcknowledge(short version)
     {
-        static ShareAcknowledgeRequest Of(int epoch) =>
+        static ShareAcknowledgeRequest CreateRequest(int epoch) =>
             new() { GroupId = "acknowledging", MemberId = Member, ShareSessionEpoch = epoch };
-        yield return _ => Of(0);
-        yield return _ => Of(1);
-        yield return _ => Of(-1);
+        yield return _ => CreateRequest(0);
+        yield return _ => CreateRequest(1);
+        yield return _ => CreateRequest(-1);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> ShareGroupStates(short version)
     {
         var topic = Guid.Empty;
-        WriteShareGroupStateRequest Of(int stateEpoch, int leaderEpoch, long start) => new()
+        WriteShareGroupStateRequest CreateRequest(int stateEpoch, int leaderEpoch, long start) => new()
         {
             GroupId = $"states-{version}",
             Topics =
@@ -93,7 +93,7 @@ public static partial class Scenarios
                                 {
                                     FirstOffset = start + 1,
                                     LastOffset = start + 3,
-                                    DeliveryState = 2,
+                                    DeliveryState = 2, // Acknowledged
                                     DeliveryCount = 1,
                                 },
                             ]
@@ -106,7 +106,7 @@ public static partial class Scenarios
         {
             topic = session.Topic($"states-{version}");
             FindShareCoordinator(session, $"states-{version}", topic);
-            return Of(0, 0, 0);
+            return CreateRequest(0, 0, 0);
         };
     }
 
@@ -149,7 +149,7 @@ public static partial class Scenarios
         };
     }
 
-    /// <summary>Waits until the coordinator of a share partition is there.</summary>
+    /// <summary>Waits until the coordinator of the topic's share partition 0 serves requests.</summary>
     private static void FindShareCoordinator(Session session, string group, Guid topic)
     {
         var key = $"{group}:{Uuid.ToText(topic)}:0";

@@ -4,7 +4,8 @@ using Subtopology = Milena.Protocol.StreamsGroupHeartbeatRequest.Subtopology;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Scenarios of streams groups (KIP-1071). The assignors may choose differently, so there is little to choose.
+/// Scenarios of streams groups (KIP-1071). The groups are minimal, because Kafka's and Milena's assignors may choose
+/// differently when several assignments are possible.
 /// </summary>
 public static partial class Scenarios
 {
@@ -55,7 +56,7 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupDescribe(short version)
     {
         const string group = "streams-told";
-        static StreamsGroupDescribeRequest Of(params string[] groups) =>
+        static StreamsGroupDescribeRequest Describe(params string[] groups) =>
             new() { GroupIds = [.. groups], IncludeAuthorizedOperations = true };
         yield return session =>
         {
@@ -63,23 +64,23 @@ public static partial class Scenarios
             session.Topic($"{group}-log", 2);
             session.Topic(group, 2);
             AwaitTopicAtCoordinator(session, group, group);
-            var part = new Subtopology
+            var subtopology = new Subtopology
             {
                 SubtopologyId = "0",
                 SourceTopics = [group],
                 StateChangelogTopics = [new() { Name = $"{group}-log" }],
             };
             session.Prepare<StreamsGroupHeartbeatResponse>(
-                ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsJoin(group, "one", part));
-            return Of(group);
+                ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsJoin(group, "one", subtopology));
+            return Describe(group);
         };
-        yield return _ => Of("no-such-group");
-        yield return session => Of(JoinClassicGroup(session, "streams-told-classic"));
+        yield return _ => Describe("no-such-group");
+        yield return session => Describe(JoinClassicGroup(session, "streams-told-classic"));
         yield return session =>
         {
             session.Prepare<StreamsGroupHeartbeatResponse>(
                 ApiKey.StreamsGroupHeartbeat, 0, CreateStreamsHeartbeat(group, "one", -1));
-            return Of(group);
+            return Describe(group);
         };
     }
 

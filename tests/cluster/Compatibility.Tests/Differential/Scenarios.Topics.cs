@@ -10,12 +10,12 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic($"metadata-{version}", 3);
-            return Ask($"metadata-{version}");
+            return Describe($"metadata-{version}");
         };
-        yield return _ => Ask("no-such-topic");
+        yield return _ => Describe("no-such-topic");
         foreach (var name in WrongNames)
         {
-            yield return _ => Ask(name);
+            yield return _ => Describe(name);
         }
 
         if (version >= 10)
@@ -49,13 +49,13 @@ public static partial class Scenarios
                 };
         }
 
-        MetadataRequest Ask(string name) =>
+        MetadataRequest Describe(string name) =>
             new() { Topics = [new() { Name = name }], AllowAutoTopicCreation = version < 4 };
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> CreateTopics(short version)
     {
-        CreateTopicsRequest One(
+        CreateTopicsRequest Create(
             string name,
             int partitions = 1,
             short replicas = 1,
@@ -83,34 +83,34 @@ public static partial class Scenarios
                 },
             ],
             };
-        yield return _ => One($"create-{version}", 2);
-        yield return _ => One($"create-{version}", 2);
-        yield return _ => One($"create.{version}", 2);
-        yield return _ => One($"create-dry-{version}", 2, validateOnly: true);
-        yield return _ => One($"create-dry-{version}", 0);
-        yield return _ => One($"create-dry-{version}", -2);
-        yield return _ => One($"create-dry-{version}", 1, 0);
-        yield return _ => One($"create-dry-{version}", 1, 2);
-        yield return _ => One($"create-default-{version}", -1, -1);
+        yield return _ => Create($"create-{version}", 2);
+        yield return _ => Create($"create-{version}", 2);
+        yield return _ => Create($"create.{version}", 2);
+        yield return _ => Create($"create-dry-{version}", 2, validateOnly: true);
+        yield return _ => Create($"create-dry-{version}", 0);
+        yield return _ => Create($"create-dry-{version}", -2);
+        yield return _ => Create($"create-dry-{version}", 1, 0);
+        yield return _ => Create($"create-dry-{version}", 1, 2);
+        yield return _ => Create($"create-default-{version}", -1, -1);
         yield return _ =>
-            One($"create-config-{version}", configs: [("retention.ms", "1234"), ("cleanup.policy", "compact")]);
-        yield return _ => One($"create-config-x-{version}", configs: [("no.such.setting", "1")]);
-        yield return _ => One($"create-config-x-{version}", configs: [("retention.ms", "soon")]);
-        yield return _ => One($"create-config-x-{version}", configs: [("retention.ms", null)]);
-        yield return _ => One($"create-config-x-{version}", configs: [("cleanup.policy", "shred")]);
-        yield return _ => One("__consumer_offsets-like");
+            Create($"create-config-{version}", configs: [("retention.ms", "1234"), ("cleanup.policy", "compact")]);
+        yield return _ => Create($"create-config-x-{version}", configs: [("no.such.setting", "1")]);
+        yield return _ => Create($"create-config-x-{version}", configs: [("retention.ms", "soon")]);
+        yield return _ => Create($"create-config-x-{version}", configs: [("retention.ms", null)]);
+        yield return _ => Create($"create-config-x-{version}", configs: [("cleanup.policy", "shred")]);
+        yield return _ => Create("__consumer_offsets-like");
         foreach (var name in WrongNames)
         {
-            yield return _ => One(name);
+            yield return _ => Create(name);
         }
 
         yield return _ =>
         {
-            var twice = One($"create-twice-{version}");
-            twice.Topics.Add(new() { Name = $"create-twice-{version}", NumPartitions = 1, ReplicationFactor = 1 });
-            return twice;
+            var duplicateRequest = Create($"create-twice-{version}");
+            duplicateRequest.Topics.Add(new() { Name = $"create-twice-{version}", NumPartitions = 1, ReplicationFactor = 1 });
+            return duplicateRequest;
         };
-        CreateTopicsRequest Assigned(params int[][] partitions) => new()
+        CreateTopicsRequest CreateWithReplicas(params int[][] partitions) => new()
         {
             TimeoutMs = 60_000,
             Topics =
@@ -133,22 +133,22 @@ public static partial class Scenarios
                 },
             ],
         };
-        yield return _ => Assigned([1], []);
-        yield return _ => Assigned([1, 1]);
-        yield return _ => Assigned([7]);
+        yield return _ => CreateWithReplicas([1], []);
+        yield return _ => CreateWithReplicas([1, 1]);
+        yield return _ => CreateWithReplicas([7]);
         yield return _ =>
         {
-            var gap = Assigned([1], [1]);
+            var gap = CreateWithReplicas([1], [1]);
             gap.Topics[0].Assignments[1].PartitionIndex = 5;
             return gap;
         };
-        yield return _ => Assigned([1], [1]);
+        yield return _ => CreateWithReplicas([1], [1]);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> CreatePartitions(short version)
     {
         var topic = $"partitions-{version}";
-        CreatePartitionsRequest To(int count, string? name = null, bool validateOnly = false, params int[] assigned) =>
+        CreatePartitionsRequest GrowTo(int count, string? name = null, bool validateOnly = false, params int[] assigned) =>
             new()
             {
                 TimeoutMs = 60_000,
@@ -175,21 +175,21 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic(topic, 2);
-            return To(3);
+            return GrowTo(3);
         };
-        yield return _ => To(3);
-        yield return _ => To(1);
-        yield return _ => To(-1);
-        yield return _ => To(4, validateOnly: true);
-        yield return _ => To(4, "no-such-topic");
-        yield return _ => To(5, null, false, 1);
-        yield return _ => To(4, null, false, 9);
-        yield return _ => To(4, null, false, 1);
+        yield return _ => GrowTo(3);
+        yield return _ => GrowTo(1);
+        yield return _ => GrowTo(-1);
+        yield return _ => GrowTo(4, validateOnly: true);
+        yield return _ => GrowTo(4, "no-such-topic");
+        yield return _ => GrowTo(5, assigned: [1]);
+        yield return _ => GrowTo(4, assigned: [9]);
+        yield return _ => GrowTo(4, assigned: [1]);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DeleteTopics(short version)
     {
-        DeleteTopicsRequest Named(params string[] names) => version >= 6
+        DeleteTopicsRequest DeleteByName(params string[] names) => version >= 6
             ? new()
             {
                 TimeoutMs = 60_000,
@@ -199,12 +199,12 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic($"delete-{version}");
-            return Named($"delete-{version}", "no-such-topic");
+            return DeleteByName($"delete-{version}", "no-such-topic");
         };
         yield return session =>
         {
             session.Topic($"delete-again-{version}");
-            return Named($"delete-again-{version}", $"delete-again-{version}");
+            return DeleteByName($"delete-again-{version}", $"delete-again-{version}");
         };
         if (version >= 6)
         {
@@ -250,8 +250,9 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeConfigs(short version)
     {
+        // Resource type 2 is a topic, 4 is a broker, and 3 is invalid.
         var topic = $"settings-{version}";
-        DescribeConfigsRequest Of(string name, sbyte type = 2, params string[] keys) => new()
+        DescribeConfigsRequest Describe(string name, sbyte type = 2, params string[] keys) => new()
         {
             IncludeSynonyms = version >= 1,
             Resources =
@@ -272,25 +273,26 @@ public static partial class Scenarios
                 ("retention.ms", " 777 "),
                 ("unclean.leader.election.enable", "True"),
                 ("cleanup.policy", "compact, delete"));
-            return Of(topic);
+            return Describe(topic);
         };
-        yield return _ => Of(topic, 2, "retention.ms", "no.such.setting", "cleanup.policy");
+        yield return _ => Describe(topic, 2, "retention.ms", "no.such.setting", "cleanup.policy");
         yield return _ => new DescribeConfigsRequest
         {
             Resources = [new() { ResourceType = 2, ResourceName = topic, ConfigurationKeys = [] }],
         };
-        yield return _ => Of("no-such-topic");
-        yield return _ => Of("a/b");
-        yield return _ => Of("77", 4);
-        yield return _ => Of("one", 4);
-        yield return _ => Of("x", 3);
-        yield return _ => Of("1", 4, "log.retention.ms", "message.max.bytes", "min.insync.replicas", "num.io.threads");
+        yield return _ => Describe("no-such-topic");
+        yield return _ => Describe("a/b");
+        yield return _ => Describe("77", 4);
+        yield return _ => Describe("one", 4);
+        yield return _ => Describe("x", 3);
+        yield return _ => Describe("1", 4, "log.retention.ms", "message.max.bytes", "min.insync.replicas", "num.io.threads");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> IncrementalAlterConfigs(short version)
     {
+        // Operations: 0 set, 1 delete, 2 append, 3 subtract. Resource type 2 is a topic and 4 is a broker.
         var topic = $"increments-{version}";
-        IncrementalAlterConfigsRequest Do(
+        IncrementalAlterConfigsRequest Alter(
             string name, sbyte operation, string key, string? value, sbyte type = 2, bool validateOnly = false) => new()
             {
                 ValidateOnly = validateOnly,
@@ -307,27 +309,27 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic(topic);
-            return Do(topic, 0, "retention.ms", "1000");
+            return Alter(topic, 0, "retention.ms", "1000");
         };
-        yield return _ => Do(topic, 0, "retention.ms", "never");
-        yield return _ => Do(topic, 0, "retention.ms", null);
-        yield return _ => Do(topic, 0, "no.such.setting", "1");
-        yield return _ => Do(topic, 1, "retention.ms", null);
-        yield return _ => Do(topic, 2, "cleanup.policy", "compact");
-        yield return _ => Do(topic, 3, "cleanup.policy", "delete");
-        yield return _ => Do(topic, 2, "retention.ms", "1");
-        yield return _ => Do(topic, 9, "retention.ms", "1");
-        yield return _ => Do("no-such-topic", 0, "retention.ms", "1");
-        yield return _ => Do("a/b", 0, "retention.ms", "1");
-        yield return _ => Do(topic, 0, "retention.ms", "5", validateOnly: true);
-        yield return _ => Do("1", 0, "log.retention.ms", "sometimes", type: 4);
-        yield return _ => Do("1", 0, "node.id", "5", type: 4);
+        yield return _ => Alter(topic, 0, "retention.ms", "never");
+        yield return _ => Alter(topic, 0, "retention.ms", null);
+        yield return _ => Alter(topic, 0, "no.such.setting", "1");
+        yield return _ => Alter(topic, 1, "retention.ms", null);
+        yield return _ => Alter(topic, 2, "cleanup.policy", "compact");
+        yield return _ => Alter(topic, 3, "cleanup.policy", "delete");
+        yield return _ => Alter(topic, 2, "retention.ms", "1");
+        yield return _ => Alter(topic, 9, "retention.ms", "1");
+        yield return _ => Alter("no-such-topic", 0, "retention.ms", "1");
+        yield return _ => Alter("a/b", 0, "retention.ms", "1");
+        yield return _ => Alter(topic, 0, "retention.ms", "5", validateOnly: true);
+        yield return _ => Alter("1", 0, "log.retention.ms", "sometimes", type: 4);
+        yield return _ => Alter("1", 0, "node.id", "5", type: 4);
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> AlterConfigs(short version)
     {
         var topic = $"replaced-{version}";
-        AlterConfigsRequest Do(string name, string key, string? value, sbyte type = 2) => new()
+        AlterConfigsRequest Alter(string name, string key, string? value, sbyte type = 2) => new()
         {
             Resources =
             [
@@ -337,11 +339,11 @@ public static partial class Scenarios
         yield return session =>
         {
             session.Topic(topic, 1, ("retention.ms", "5"));
-            return Do(topic, "segment.ms", "100000");
+            return Alter(topic, "segment.ms", "100000");
         };
-        yield return _ => Do(topic, "segment.ms", "-3");
-        yield return _ => Do(topic, "segment.ms", null);
-        yield return _ => Do(topic, "no.such.setting", "1");
-        yield return _ => Do("no-such-topic", "segment.ms", "1");
+        yield return _ => Alter(topic, "segment.ms", "-3");
+        yield return _ => Alter(topic, "segment.ms", null);
+        yield return _ => Alter(topic, "no.such.setting", "1");
+        yield return _ => Alter("no-such-topic", "segment.ms", "1");
     }
 }

@@ -4,34 +4,35 @@ using Milena.Protocol;
 namespace Milena.Compatibility.Tests.Differential;
 
 /// <summary>
-/// Scenarios of transactions. Each step makes a producer of its own where it needs one, because ids differ between the
-/// two systems.
+/// Scenarios of transactions. Each step initializes the producer that it needs, because Kafka and Milena assign
+/// different producer ids.
 /// </summary>
 public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> InitTransactionalId(short version)
     {
-        InitProducerIdRequest Of(string id, int timeoutMs = 60_000) =>
+        InitProducerIdRequest Init(string id, int timeoutMs = 60_000) =>
             new() { TransactionalId = id, TransactionTimeoutMs = timeoutMs };
         yield return session =>
         {
             InitTransactionalProducer(session, $"init-{version}");
-            return Of($"init-{version}");
+            return Init($"init-{version}");
         };
-        yield return _ => Of($"init-new-{version}");
-        yield return _ => Of("");
-        yield return _ => Of($"init-late-{version}", timeoutMs: 0);
-        yield return _ => Of($"init-late-{version}", timeoutMs: 900_001);
+        yield return _ => Init($"init-new-{version}");
+        yield return _ => Init("");
+        yield return _ => Init($"init-late-{version}", timeoutMs: 0);
+        // One millisecond above the default transaction.max.timeout.ms.
+        yield return _ => Init($"init-late-{version}", timeoutMs: 900_001);
         if (version >= 3)
         {
-            foreach (var (idStep, epochStep) in ((int, int)[])[(0, 0), (0, 1), (1, 0)])
+            foreach (var (idDelta, epochDelta) in ((int, int)[])[(0, 0), (0, 1), (1, 0)])
             {
                 yield return session =>
                 {
                     var producer = InitTransactionalProducer(session, $"init-again-{version}");
-                    var request = Of($"init-again-{version}");
-                    request.ProducerId = producer.ProducerId + idStep;
-                    request.ProducerEpoch = (short)(producer.ProducerEpoch + epochStep);
+                    var request = Init($"init-again-{version}");
+                    request.ProducerId = producer.ProducerId + idDelta;
+                    request.ProducerEpoch = (short)(producer.ProducerEpoch + epochDelta);
                     return request;
                 };
             }
@@ -48,9 +49,9 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> AddPartitionsToTxn(short version)
     {
         var topic = $"added-{version}";
-        AddPartitionsToTxnRequest Of(string id, long producerId, int epoch, bool verify = false, params string[] topics)
+        AddPartitionsToTxnRequest Add(string id, long producerId, int epoch, bool verify = false, params string[] topics)
         {
-            List<AddPartitionsToTxnRequest.AddPartitionsToTxnTopic> named =
+            List<AddPartitionsToTxnRequest.AddPartitionsToTxnTopic> requestTopics =
             [
                 .. topics.Select(
                     name => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic { Name = name, Partitions = [0] })
@@ -66,7 +67,7 @@ public static partial class Scenarios
                             ProducerId = producerId,
                             ProducerEpoch = (short)epoch,
                             VerifyOnly = verify,
-                            Topics = named,
+                            Topics = requestTopics,
                         }
                     ]
                 }
@@ -75,7 +76,7 @@ public static partial class Scenarios
                     V3AndBelowTransactionalId = id,
                     V3AndBelowProducerId = producerId,
                     V3AndBelowProducerEpoch = (short)epoch,
-                    V3AndBelowTopics = named
+                    V3AndBelowTopics = requestTopics
                 };
         }
 
@@ -83,18 +84,18 @@ public static partial class Scenarios
         {
             session.Topic(topic);
             var producer = InitTransactionalProducer(session, $"add-{version}");
-            return Of($"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: topic);
+            return Add($"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: topic);
         };
-        yield return _ => Of($"add-unknown-{version}", 5, 0, topics: topic);
-        foreach (var (idStep, epochStep) in ((int, int)[])[(0, 1), (1, 0)])
+        yield return _ => Add($"add-unknown-{version}", 5, 0, topics: topic);
+        foreach (var (idDelta, epochDelta) in ((int, int)[])[(0, 1), (1, 0)])
         {
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"add-wrong-{version}");
-                return Of(
+                return Add(
                     $"add-wrong-{version}",
-                    producer.ProducerId + idStep,
-                    producer.ProducerEpoch + epochStep,
+                    producer.ProducerId + idDelta,
+                    producer.ProducerEpoch + epochDelta,
                     topics: topic);
             };
         }
@@ -104,7 +105,7 @@ public static partial class Scenarios
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"add-verify-{version}");
-                return Of(
+                return Add(
                     $"add-verify-{version}", producer.ProducerId, producer.ProducerEpoch, verify: true, topics: topic);
             };
         }
@@ -113,7 +114,7 @@ public static partial class Scenarios
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"add-{version}");
-                return Of(
+                return Add(
                     $"add-{version}", producer.ProducerId, producer.ProducerEpoch, topics: [topic, "no-such-topic"]);
             };
         }
@@ -121,50 +122,50 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> AddOffsetsToTxn(short version)
     {
-        AddOffsetsToTxnRequest Of(string id, long producerId, int epoch) =>
+        AddOffsetsToTxnRequest Add(string id, long producerId, int epoch) =>
             new() { TransactionalId = id, ProducerId = producerId, ProducerEpoch = (short)epoch, GroupId = "any" };
         yield return session =>
         {
             AwaitGroupCoordinators(session);
             var producer = InitTransactionalProducer(session, $"offsets-{version}");
-            return Of($"offsets-{version}", producer.ProducerId, producer.ProducerEpoch);
+            return Add($"offsets-{version}", producer.ProducerId, producer.ProducerEpoch);
         };
-        yield return _ => Of($"offsets-unknown-{version}", 5, 0);
+        yield return _ => Add($"offsets-unknown-{version}", 5, 0);
         yield return session =>
         {
             var producer = InitTransactionalProducer(session, $"offsets-{version}");
-            return Of($"offsets-{version}", producer.ProducerId, producer.ProducerEpoch - 1);
+            return Add($"offsets-{version}", producer.ProducerId, producer.ProducerEpoch - 1);
         };
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> EndTxn(short version)
     {
-        EndTxnRequest Of(string id, long producerId, int epoch, bool commit) =>
+        EndTxnRequest End(string id, long producerId, int epoch, bool commit) =>
             new() { TransactionalId = id, ProducerId = producerId, ProducerEpoch = (short)epoch, Committed = commit };
-        yield return _ => Of($"end-unknown-{version}", 5, 0, commit: true);
+        yield return _ => End($"end-unknown-{version}", 5, 0, commit: true);
         foreach (var commit in (bool[])[true, false])
         {
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"end-{version}");
-                return Of($"end-{version}", producer.ProducerId, producer.ProducerEpoch, commit);
+                return End($"end-{version}", producer.ProducerId, producer.ProducerEpoch, commit);
             };
             yield return session =>
             {
                 var producer = BeginTransaction(session, $"end-open-{version}");
-                return Of($"end-open-{version}", producer.ProducerId, producer.ProducerEpoch, commit);
+                return End($"end-open-{version}", producer.ProducerId, producer.ProducerEpoch, commit);
             };
             yield return session =>
             {
                 var producer = InitTransactionalProducer(session, $"end-fenced-{version}");
-                return Of($"end-fenced-{version}", producer.ProducerId, producer.ProducerEpoch - 1, commit);
+                return End($"end-fenced-{version}", producer.ProducerId, producer.ProducerEpoch - 1, commit);
             };
         }
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> TxnOffsetCommit(short version)
     {
-        TxnOffsetCommitRequest Of(string id, long producerId, int epoch, string topic) => new()
+        TxnOffsetCommitRequest Commit(string id, long producerId, int epoch, string topic) => new()
         {
             TransactionalId = id,
             GroupId = $"group-{version}",
@@ -184,15 +185,15 @@ public static partial class Scenarios
                 ProducerEpoch = producer.ProducerEpoch,
                 GroupId = $"group-{version}",
             });
-            return Of($"positions-{version}", producer.ProducerId, producer.ProducerEpoch, $"positions-{version}");
+            return Commit($"positions-{version}", producer.ProducerId, producer.ProducerEpoch, $"positions-{version}");
         };
         yield return session =>
         {
             var producer = InitTransactionalProducer(session, $"positions-not-added-{version}");
-            return Of(
+            return Commit(
                 $"positions-not-added-{version}", producer.ProducerId, producer.ProducerEpoch, $"positions-{version}");
         };
-        yield return _ => Of($"positions-{version}", 5, 0, "no-such-topic");
+        yield return _ => Commit($"positions-{version}", 5, 0, "no-such-topic");
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeTransactions(short version)
@@ -220,14 +221,14 @@ public static partial class Scenarios
         };
     }
 
-    /// <summary>A producer that has just taken over the transactional id.</summary>
+    /// <summary>Initializes a producer for the transactional id, which fences any earlier producer.</summary>
     private static InitProducerIdResponse InitTransactionalProducer(Session session, string id)
     {
         InitProducerIdResponse? producer = null;
         Session.Await($"a producer id for {id}", () =>
         {
-            // The topic is made on the way, its coordinators load a moment later, and a transaction that was open has
-            // to end first.
+            // Retry until the transaction state topic is created, its coordinator has loaded, and any open transaction
+            // of this id has ended.
             session.Prepare<FindCoordinatorResponse>(
                 ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] });
             producer = session.Prepare<InitProducerIdResponse>(

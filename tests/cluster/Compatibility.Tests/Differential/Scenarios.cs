@@ -7,7 +7,7 @@ namespace Milena.Compatibility.Tests.Differential;
 /// <summary>A sequence of requests of one API, for one version of it.</summary>
 public sealed record Scenario(string Name, ApiKey Key, Func<short, IEnumerable<Func<Session, IRequestMessage>>> Steps);
 
-/// <summary>What is sent to both systems. Topic names carry the version, so that runs do not meet.</summary>
+/// <summary>The requests sent to Kafka and Milena. Topic names include the API version, to isolate test cases.</summary>
 public static partial class Scenarios
 {
     private const long Now = 1_700_000_000_000;
@@ -86,7 +86,7 @@ public static partial class Scenarios
             [_ => new DeleteAclsRequest { Filters = [Rules.Deletion("a")] }]),
     ];
 
-    /// <summary>The names that a request can give a topic wrongly.</summary>
+    /// <summary>Empty, reserved, with illegal characters, or too long.</summary>
     private static readonly string[] WrongNames = ["", ".", "..", "a/b", "späße", new('x', 250)];
 
     private static IEnumerable<Func<Session, IRequestMessage>> DescribeCluster(short version)
@@ -94,6 +94,7 @@ public static partial class Scenarios
         yield return _ => new DescribeClusterRequest { IncludeClusterAuthorizedOperations = true };
         if (version >= 1)
         {
+            // Endpoint type 2 asks for controllers, and 7 is invalid.
             yield return _ => new DescribeClusterRequest { EndpointType = 2 };
             yield return _ => new DescribeClusterRequest { EndpointType = 7 };
         }
@@ -111,7 +112,7 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> AlterReplicaLogDirs(short version)
     {
-        static AlterReplicaLogDirsRequest.AlterReplicaLogDir To(string path, params string[] topics) =>
+        static AlterReplicaLogDirsRequest.AlterReplicaLogDir MoveTo(string path, params string[] topics) =>
             new()
             {
                 Path = path,
@@ -130,16 +131,16 @@ public static partial class Scenarios
             FillTopic(session, $"stays-{version}");
             return new AlterReplicaLogDirsRequest
             {
-                Dirs = [To("/nowhere", $"stays-{version}"), To("/nowhere/else", $"unknown-{version}")],
+                Dirs = [MoveTo("/nowhere", $"stays-{version}"), MoveTo("/nowhere/else", $"unknown-{version}")],
             };
         };
-        yield return _ => new AlterReplicaLogDirsRequest { Dirs = [To("", $"stays-{version}")] };
-        yield return _ => new AlterReplicaLogDirsRequest { Dirs = [To("/nowhere", new string('x', 240))] };
-        yield return _ => new AlterReplicaLogDirsRequest { Dirs = [To("/nowhere")] };
+        yield return _ => new AlterReplicaLogDirsRequest { Dirs = [MoveTo("", $"stays-{version}")] };
+        yield return _ => new AlterReplicaLogDirsRequest { Dirs = [MoveTo("/nowhere", new string('x', 240))] };
+        yield return _ => new AlterReplicaLogDirsRequest { Dirs = [MoveTo("/nowhere")] };
         yield return _ => new AlterReplicaLogDirsRequest();
     }
 
-    /// <summary>Two batches of three records, a millisecond apart.</summary>
+    /// <summary>Creates the topic and writes two batches of three records, with timestamps 1 ms apart.</summary>
     private static void FillTopic(Session session, string topic)
     {
         var id = session.Topic(topic);

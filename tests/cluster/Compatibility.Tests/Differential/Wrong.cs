@@ -4,7 +4,7 @@ using Milena.Model;
 
 namespace Milena.Compatibility.Tests.Differential;
 
-/// <summary>Batches with one thing wrong each. The CRC is right unless it is what is wrong.</summary>
+/// <summary>Record batches with one defect each. The CRC is valid, except where the CRC is the defect.</summary>
 public static class Wrong
 {
     private const long Now = 1_700_000_000_000;
@@ -40,6 +40,7 @@ public static class Wrong
         ("producer without sequence",
             () => CreateEditedBatch(
                 batch => BinaryPrimitives.WriteInt64BigEndian(batch.AsSpan(RecordBatchHeader.ProducerIdAt), 5))),
+        // As zigzag varints, 0x7e is 63 and 0x01 is -1.
         ("record length", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size] = 0x7e)),
         ("record length negative", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size] = 0x01)),
         ("key length beyond the record", () => CreateEditedBatch(batch => batch[RecordBatchHeader.Size + 4] = 0x7e)),

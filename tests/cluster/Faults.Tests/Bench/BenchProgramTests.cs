@@ -15,7 +15,7 @@ public sealed class RunningNode : IDisposable
     public void Dispose() => Node.Dispose();
 }
 
-/// <summary>The program as a user starts it, against a real node.</summary>
+/// <summary>Runs the <c>bench</c> executable against a real node.</summary>
 [Trait("Set", "Full")]
 public sealed class BenchProgramTests(RunningNode running) : IClassFixture<RunningNode>
 {
@@ -71,7 +71,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
             "--acks", acks);
         Assert.Equal(_node.Address, json.RootElement.GetProperty("bootstrap").GetString());
         Assert.Equal(acks, json.RootElement.GetProperty("acks").GetString());
-        // Not an older one that the system has.
+        // The program must use the package's librdkafka, not an older one from the system.
         var package = typeof(Confluent.Kafka.Library).Assembly.GetName().Version!;
         Assert.Equal(
             $"librdkafka {package.ToString(fieldCount: 3)}", json.RootElement.GetProperty("client").GetString());
@@ -95,7 +95,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         using var json = RunJson(
             "consume", "--records", "3000", "--warm-up", "0", "--sizes", "10", "--partitions", "4");
         var run = Assert.Single(json.RootElement.GetProperty("runs").EnumerateArray());
-        // The warm-up's one record is there too.
+        // The count includes the single warm-up record.
         Assert.Equal(3001, run.GetProperty("records").GetInt64());
         Assert.Equal(JsonValueKind.Null, run.GetProperty("latencyMs").ValueKind);
     }
@@ -137,10 +137,10 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         AwaitNoTopics();
         using var process =
             new RunningProgram(["dotnet", Program, .. BuildArguments("produce", "--rate", "100", "--seconds", "600")]);
-        // The topic's folder says that the run is under way.
+        // The run has started once its topic's folder exists.
         await Wait.UntilAsync(() => process.HasExited || TopicFolders().Count > 0);
         Assert.False(process.HasExited, "bench has ended without a topic.");
-        // Not SIGINT: a shell's background jobs, and all that they start, never hear of it.
+        // Stop sends SIGTERM. SIGINT would not work, because a shell's background jobs and their children ignore it.
         Assert.Equal(BenchException.Failed, process.Stop());
         Assert.Equal("bench: Stopped; its topics are deleted.", AssertOneLine(process.Error));
         AwaitNoTopics();
@@ -171,10 +171,10 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     [Fact]
     public void A_broker_that_is_not_there_gives_one_line_and_exit_code_2()
     {
-        // Bound and not listening: nobody else can take the port meanwhile, and connecting to it is refused.
-        using var taken = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        var address = taken.LocalEndPoint!.ToString()!;
+        // Bind without listening: no other process can take the port, and connections to it are refused.
+        using var reservedSocket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        reservedSocket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var address = reservedSocket.LocalEndPoint!.ToString()!;
         var (_, exitCode, output, error) = Run("all", "--bootstrap", address, "--timeout", "1");
         Assert.Equal(BenchException.Unusable, exitCode);
         Assert.Empty(output);
@@ -210,7 +210,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
     private static ProgramResult Run(params string[] arguments) =>
         ExternalProgram.Run("dotnet", [Program, .. arguments]);
 
-    /// <summary>The program's own timeout is so short that a pause of the machine would end a run.</summary>
+    /// <summary>Raises the program's timeout, whose default is too short for a stalled test machine.</summary>
     private string[] BuildArguments(string command, params string[] arguments) =>
         [command, "--bootstrap", _node.Address, "--timeout", $"{(int)Wait.Timeout.TotalSeconds}", .. arguments];
 
@@ -222,7 +222,7 @@ public sealed class BenchProgramTests(RunningNode running) : IClassFixture<Runni
         return JsonDocument.Parse(output);
     }
 
-    /// <summary>The node serves a deletion before the folder is away, also for the test before.</summary>
+    /// <summary>Waits, because the node removes a topic's folders only after it has responded to the deletion.</summary>
     private void AwaitNoTopics() =>
         Wait.Until(
             () => TopicFolders().Count == 0,

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests.Bench;
 
-/// <summary><c>bench compare</c> as a user starts it, with the shortest rounds.</summary>
+/// <summary>Runs <c>bench compare</c> as a process, with minimal measurement rounds.</summary>
 [Trait("Set", "Full")]
 public sealed class CompareCommandTests : IDisposable
 {
@@ -36,6 +36,7 @@ public sealed class CompareCommandTests : IDisposable
             samples.Where(sample => sample is { Unit: "p99 ms", Value: > 0 })
                 .Select(sample => $"{sample.Row} {sample.System}"));
         Assert.StartsWith("A trial", output);
+        // A table row: name, unit and three numbers.
         Assert.Matches(@"\nfetch-1m +MB/s( +[\d.,]+){3}\n", output);
     }
 

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests.Bench;
 
-/// <summary>What nodes cost that nobody uses.</summary>
+/// <summary>Tests <c>bench idle</c>, which measures the CPU, memory and network use of idle nodes.</summary>
 [Trait("Set", "Full")]
 public sealed class IdleNodeTests
 {
@@ -37,17 +37,17 @@ public sealed class IdleNodeTests
         Skip.IfNot(TestProfile.IsNightly, "it watches idle nodes for 20 s; PROFILE=nightly has it");
         Skip.IfNot(OperatingSystem.IsLinux(), "what a process sends is read with Linux's ss");
         var runs = Measure();
-        // A machine that has stood still while it was measured shows nothing.
-        for (var again = 0; again < 2
-            && runs.Exists(run => FindZeroMetrics(run).Count > 0 || !HasExpectedFetchTraffic(run)); again++)
+        // Retry up to twice, because a machine that stalls during the measurement yields zeros.
+        for (var retry = 0; retry < 2
+            && runs.Exists(run => FindZeroMetrics(run).Count > 0 || !HasExpectedFetchTraffic(run)); retry++)
         {
             runs = Measure();
         }
 
-        string[] three = ["all 3", "leader 1", "voter 2"];
-        string[] four = ["all 4", "leader 1", "voter 2", "observer 1"];
+        string[] threeNodeRows = ["all 3", "leader 1", "voter 2"];
+        string[] fourNodeRows = ["all 4", "leader 1", "voter 2", "observer 1"];
         Assert.Equal(
-            [.. three, .. three, .. four, .. four],
+            [.. threeNodeRows, .. threeNodeRows, .. fourNodeRows, .. fourNodeRows],
             runs.Select(run => $"{run.GetProperty("who").GetString()} {run.GetProperty("count").GetInt32()}"));
         Assert.All(runs, run => Assert.Empty(FindZeroMetrics(run)));
         Assert.All(runs, run => Assert.True(HasExpectedFetchTraffic(run), $"{run}"));

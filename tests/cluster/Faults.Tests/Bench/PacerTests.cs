@@ -32,8 +32,8 @@ public sealed class PacerTests
             waited.Record(due, _clock.GetTimestamp());
         }
 
-        // Record 50 waited 100 ms, the one after it 99, and so on: half of all records felt the stall, not one in two
-        // hundred.
+        // Record 50 waited 100 ms, the next record 99 ms, and so on. The stall must show in half of the 200 latencies,
+        // not in just one.
         var summary = waited.Summary()!;
         Assert.Equal(100, summary.Max, tolerance: 0.2);
         Assert.InRange(summary.P95, 88, 92);

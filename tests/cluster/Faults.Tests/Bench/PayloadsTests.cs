@@ -23,8 +23,8 @@ public sealed class PayloadsTests
     [Fact]
     public void Values_pack_neither_like_noise_nor_like_zeros()
     {
-        using var packed = new MemoryStream();
-        using (var gzip = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
+        using var compressed = new MemoryStream();
+        using (var gzip = new GZipStream(compressed, CompressionLevel.Optimal, leaveOpen: true))
         {
             foreach (var value in Payloads.Make(1024).Take(1000))
             {
@@ -32,7 +32,7 @@ public sealed class PayloadsTests
             }
         }
 
-        Assert.InRange(1000 * 1024 / (double)packed.Length, 1.5, 4);
+        Assert.InRange(1000 * 1024 / (double)compressed.Length, 1.5, 4);
     }
 
     [Fact]

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Faults.Tests.Bench;
 
 /// <summary>
-/// Writes into copies of the real pages, so that a renamed row fails here and not at the end of a long run.
+/// Writes benchmark results into copies of the real documentation pages, so that a renamed table row fails here and not
+/// at the end of a long benchmark run.
 /// </summary>
 public sealed class PublishedFiguresTests : IDisposable
 {

@@ -22,7 +22,7 @@ public sealed class RawLoadTests : IClassFixture<RunningNode>
     [SkippableTheory]
     [InlineData(1, 1, 1, 100)]
     [InlineData(64, 5, 1, 100)]
-    [InlineData(2, 40, 500, 1000)] // More than a socket's buffer takes at once.
+    [InlineData(2, 40, 500, 1000)] // Exceeds the socket's send buffer.
     public void The_counted_requests_equal_the_offsets_of_the_broker(
         int connections, int inFlight, int records, int valueBytes)
     {

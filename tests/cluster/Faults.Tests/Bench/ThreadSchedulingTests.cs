@@ -3,10 +3,11 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests.Bench;
 
-/// <summary>How the system shares its processors between a node's threads, and others.</summary>
+/// <summary>The Linux scheduling policy of a node's threads.</summary>
 [Trait("Set", "Full")]
 public sealed class ThreadSchedulingTests
 {
+    // The values of SCHED_OTHER, SCHED_BATCH and SCHED_RR.
     private const string Usual = "0";
     private const string Batch = "3";
     private const string RoundRobin = "2";
@@ -19,7 +20,7 @@ public sealed class ThreadSchedulingTests
     public void A_sole_node_does_not_wait_behind_its_clients() =>
         Assert.Equal([Usual], StartNodeAndReadPolicies([], []));
 
-    /// <remarks>A policy for idle times would do as well, but the other tests may leave none.</remarks>
+    /// <remarks>SCHED_IDLE would test the same, but parallel tests could then starve the node.</remarks>
     [SkippableFact]
     public void A_policy_that_it_was_started_with_stays()
     {
@@ -51,7 +52,7 @@ public sealed class ThreadSchedulingTests
     {
         try
         {
-            // proc(5): "policy" is field 41; the second one, the name in brackets, may hold spaces.
+            // proc(5): "policy" is field 41. Count from field 3, because field 2 (the name) may contain spaces.
             var line = File.ReadAllText(Path.Combine(thread, "stat"));
             return line[(line.LastIndexOf(')') + 2)..].Split(' ')[41 - 3];
         }

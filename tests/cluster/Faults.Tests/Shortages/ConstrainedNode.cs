@@ -134,12 +134,12 @@ internal sealed class ConstrainedNode : IDisposable
 
     private void BeginLargeRequests()
     {
-        var beginning = new byte[16];
+        var requestPrefix = new byte[16];
         const int RequestBytes = 1 << 20;
-        BinaryPrimitives.WriteInt32BigEndian(beginning, 2 * RequestBytes);
+        BinaryPrimitives.WriteInt32BigEndian(requestPrefix, 2 * RequestBytes);
         for (var i = 0; i < HeapBytes / RequestBytes; i++)
         {
-            Connect(Process.Port).Send(beginning);
+            Connect(Process.Port).Send(requestPrefix);
         }
     }
 

@@ -27,9 +27,9 @@ public sealed class NodeShortageTests(ITestOutputHelper output)
         try
         {
             await operations.PrepareAsync();
-            var ofBroker = operations.OfBroker;
-            random.Shuffle(ofBroker);
-            foreach (var operation in ofBroker.Append(operations.RequestEachServiceAsync))
+            var brokerOperations = operations.OfBroker;
+            random.Shuffle(brokerOperations);
+            foreach (var operation in brokerOperations.Append(operations.RequestEachServiceAsync))
             {
                 await RunDuringShortageAsync(node, operation, TimeSpan.FromMilliseconds(random.Next(200, 1200)));
             }

@@ -1,13 +1,12 @@
 namespace Milena.Faults.Checking;
 
 /// <summary>
-/// Holds what clients saw of a partition against what lies on each replica at the end, and against itself.
+/// Checks that the clients' observations of a partition agree with each other and with each replica's final log.
 /// </summary>
 /// <remarks>
-/// The logs are not compacted and nothing is old enough to be deleted, so the end knows of everything. In the manner of
-/// Jepsen's Kafka workload:
-/// all observations of an offset, by acknowledgement, by any reader at any time and on any replica at the end, must be
-/// of one value.
+/// The logs aren't compacted and retention deletes nothing, so the final logs are complete. As in Jepsen's Kafka
+/// workload, every observation of an offset (an acknowledgement, a read, or a replica's final content) must show the
+/// same value.
 /// </remarks>
 public sealed class Checker
 {
@@ -16,7 +15,7 @@ public sealed class Checker
     private readonly bool _ordered;
     private readonly Dictionary<Value, TimeSpan> _firstSeen = [];
 
-    /// <summary>Replicas that are equal have their records in common: what they hold is looked at once.</summary>
+    /// <summary>The distinct record lists. Identical replicas share one list, which is checked only once.</summary>
     private readonly IReadOnlyList<IReadOnlyList<Placed>> _logs;
 
     private readonly List<Violation> _violations = [];
@@ -112,7 +111,7 @@ public sealed class Checker
         }
     }
 
-    /// <summary>Each reader sees all there is between the first and the last offset that it came to.</summary>
+    /// <summary>Reports records that a reader skipped between the first and last offsets that it read.</summary>
     private void FindMissed()
     {
         foreach (var (reader, reads) in _history.Reads)
@@ -233,7 +232,7 @@ public sealed class Checker
             return _offsets.TryGetValue(placed.Offset, out var stored) && stored == placed.Value;
         }
 
-        /// <summary>What lies at an offset, for a sentence.</summary>
+        /// <summary>Describes the value at an offset for use in a message.</summary>
         public string At(long offset) => _offsets.TryGetValue(offset, out var there) ? $"{there}" : "nothing";
 
         private static Dictionary<long, Value> OffsetsOf(IReadOnlyList<Placed> records)

@@ -1,17 +1,16 @@
 namespace Milena.Faults.Checking;
 
 /// <summary>
-/// What a group's members committed, held against what is reported as committed. Members may use it from threads of
-/// their own.
+/// Compares the offsets that a group's members committed with those that the coordinator reports. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Each partition's offset is a register: what a read shows must have been there at some time while it lasted. A commit
-/// that failed may have been stored, or be stored at any time later, when a coordinator that stood still reads on:
-/// whatever was tried may show up. But what was acknowledged stays until something else takes its place.
+/// Each partition's offset is a register: a read must return a value that was stored at some point during the read.
+/// A failed commit may have been stored, or may be stored later when a paused coordinator resumes, so any attempted
+/// offset may appear. An acknowledged offset must remain until another one replaces it.
 /// </remarks>
 public sealed class CommitLedger(string group)
 {
-    /// <summary>What is committed where nothing is, or not any more.</summary>
+    /// <summary>The value that represents a missing or deleted committed offset.</summary>
     public const long Nothing = -1;
 
     private readonly Lock _lock = new();
@@ -43,7 +42,7 @@ public sealed class CommitLedger(string group)
         }
     }
 
-    /// <summary>What was tried is stored.</summary>
+    /// <summary>Records that an attempted commit was acknowledged.</summary>
     /// <param name="sent">When it was about to be sent, since the campaign began.</param>
     /// <param name="at">When it was acknowledged.</param>
     public void Acknowledge(int partition, long offset, TimeSpan sent, TimeSpan at)
@@ -90,8 +89,8 @@ public sealed class CommitLedger(string group)
 
     private static string FormatOffset(long offset) => offset == Nothing ? "nothing" : $"offset {offset}";
 
-    /// <param name="Sent">The offset was not there before this.</param>
-    /// <param name="At">It was, at some time up to this.</param>
+    /// <param name="Sent">The earliest time at which the offset can have been stored.</param>
+    /// <param name="At">The latest time at which the offset can have been stored.</param>
     private readonly record struct Stored(long Offset, TimeSpan Sent, TimeSpan At);
 
     private sealed class Register
@@ -112,7 +111,7 @@ public sealed class CommitLedger(string group)
             }
         }
 
-        /// <summary>Whether an offset can have been there at some time from then on.</summary>
+        /// <summary>Returns whether the register can have held the offset at or after the given time.</summary>
         public bool MayShow(long offset, TimeSpan from)
         {
             if (Unsettled.ContainsKey(offset))
@@ -120,7 +119,7 @@ public sealed class CommitLedger(string group)
                 return true;
             }
 
-            // What was stored before this has been replaced by then.
+            // Any offset stored before this time had been overwritten when the read began.
             var replaced = Known.Where(stored => stored.At < from)
                 .Select(stored => stored.Sent)
                 .DefaultIfEmpty(TimeSpan.MinValue)

@@ -12,7 +12,7 @@ public readonly record struct Placed(long Offset, Value Value, TimeSpan At)
 
 /// <summary>What one node's log of a partition holds at the end.</summary>
 /// <param name="Node">The node's id.</param>
-/// <param name="Digest">Of all its bytes; equal where the bytes are.</param>
+/// <param name="Digest">A hash of all bytes in the log.</param>
 public sealed record ReplicaLog(int Node, IReadOnlyList<Placed> Records, string Digest);
 
 /// <summary>What clients saw of one partition. Many threads may add at once; to be read when they have ended.</summary>
@@ -94,8 +94,7 @@ public sealed class PartitionHistory(int partition, int firstWriter = 0)
     }
 
     /// <summary>
-    /// The deletion of all records below an offset was acknowledged. What was read before tells nothing of what is
-    /// there since.
+    /// Records that all records below an offset were deleted. Discards earlier reads, which no longer describe the log.
     /// </summary>
     public void Delete(long before)
     {

@@ -4,13 +4,11 @@ using System.Runtime.InteropServices;
 namespace Milena.Faults.Checking;
 
 /// <summary>
-/// Values at offsets, in the order in which they were added, of which a campaign at full load has more than a hundred
-/// million.
+/// A compact, append-only list of observations. A campaign at full load records more than 100 million.
 /// </summary>
 /// <remarks>
-/// Times are kept in milliseconds. What a writer wrote in one batch is seen in one go, and kept as one entry: the
-/// numbers ascend with the offsets. Nothing moves as entries become more.
-/// For one thread at a time.
+/// Times have millisecond precision. The records of a batch are observed together and have consecutive numbers and
+/// offsets, so they're stored as one run. Growing the list doesn't copy entries. Not thread-safe.
 /// </remarks>
 public sealed class PlacedList : IReadOnlyCollection<Placed>
 {
@@ -21,7 +19,7 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
 
     public int Count { get; private set; }
 
-    /// <exception cref="OverflowException">After seven weeks.</exception>
+    /// <exception cref="OverflowException">The observation time exceeds about seven weeks.</exception>
     public void Add(Placed placed)
     {
         var run = new Run(
@@ -68,7 +66,7 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
     [StructLayout(LayoutKind.Sequential, Pack = sizeof(int))]
     private readonly record struct Run(long Offset, int Writer, long Number, uint AtMs, int Length)
     {
-        // An offset that is not known is followed by none.
+        // A run with an unknown offset is never extended.
         public bool IsFollowedBy(in Run next) =>
             Offset >= 0
             && next.Offset == Offset + Length

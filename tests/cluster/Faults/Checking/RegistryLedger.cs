@@ -4,8 +4,7 @@ namespace Milena.Faults.Checking;
 public sealed record ListedSchema(string Subject, int Version, int Id, string Schema);
 
 /// <summary>
-/// The ids that schema registries gave, held against what the registries list. Clients may use it from threads of their
-/// own.
+/// Compares the IDs that schema registries assigned with the schemas that they list. Thread-safe.
 /// </summary>
 /// <remarks>A registration that failed may have been carried out. Only what was acknowledged has to be there.</remarks>
 public sealed class RegistryLedger
@@ -27,8 +26,8 @@ public sealed class RegistryLedger
         }
     }
 
-    /// <summary>A registry gave a schema this id.</summary>
-    /// <returns>What is wrong with that; null where nothing is.</returns>
+    /// <summary>Records that a registry assigned an ID to a schema.</summary>
+    /// <returns>A description of the conflict with an earlier assignment, or null if there is none.</returns>
     public string? Acknowledge(string subject, string schema, int id)
     {
         lock (_lock)

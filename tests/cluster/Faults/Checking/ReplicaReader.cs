@@ -14,7 +14,7 @@ public static class ReplicaReader
     /// <exception cref="InvalidDataException">A file holds something that is no record batch.</exception>
     public static ReplicaLog Read(int node, string folder, IReadOnlyList<ReplicaLog> others)
     {
-        // The names are base offsets of one width: their order is the log's.
+        // File names are fixed-width base offsets, so ordinal order is log order.
         var files = Directory.GetFiles(folder, "*.log").Order(StringComparer.Ordinal).ToList();
         var digest = ComputeDigest(files);
         return new(node, others.FirstOrDefault(other => other.Digest == digest)?.Records ?? ReadRecords(files), digest);
@@ -46,8 +46,8 @@ public static class ReplicaReader
         return records;
     }
 
-    /// <summary>Adds what batches hold, one after the other.</summary>
-    /// <returns>Bytes at the end that are no whole batch.</returns>
+    /// <summary>Adds the records of consecutive batches to a list.</summary>
+    /// <returns>The number of trailing bytes that don't form a complete batch.</returns>
     internal static int ReadBatches(ReadOnlySpan<byte> bytes, List<Placed> records)
     {
         while (RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None && header.SizeInBytes <= bytes.Length)

@@ -1,8 +1,7 @@
 namespace Milena.Faults.Checking;
 
 /// <summary>
-/// Which values were seen of each partition, whatever their order and however often. A bit for each: numbers ascend
-/// from 0 without gaps worth mentioning.
+/// Tracks which values were seen in each partition. Uses one bit per value, because numbers ascend from 0 with few gaps.
 /// </summary>
 /// <remarks>For one thread at a time.</remarks>
 public sealed class SeenNumbers

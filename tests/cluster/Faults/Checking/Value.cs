@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 namespace Milena.Faults.Checking;
 
 /// <summary>
-/// What a record says: who wrote it, and as which of the writer's records in its partition. Numbers ascend from 0.
+/// A record's payload: its writer, and that writer's zero-based sequence number within the partition.
 /// </summary>
 public readonly record struct Value(int Writer, long Number)
 {
-    /// <summary>Its bytes: writer i32, number i64, big-endian; what follows them in a record fills it up.</summary>
+    /// <summary>The encoded size: writer i32 and number i64, big-endian. Any further bytes are padding.</summary>
     public const int Size = sizeof(int) + sizeof(long);
 
     public byte[] ToBytes(int size)
@@ -18,7 +18,7 @@ public readonly record struct Value(int Writer, long Number)
         return bytes;
     }
 
-    /// <returns>A writer that there is not (-1) where the bytes are too few.</returns>
+    /// <returns>The decoded value, or a value with writer -1 if the input is too short.</returns>
     public static Value From(ReadOnlySpan<byte> bytes) => bytes.Length < Size
         ? new(-1, 0)
         : new(BinaryPrimitives.ReadInt32BigEndian(bytes), BinaryPrimitives.ReadInt64BigEndian(bytes[sizeof(int)..]));

@@ -1,6 +1,6 @@
 namespace Milena.Faults.Checking;
 
-/// <summary>What must not happen to records.</summary>
+/// <summary>The kinds of correctness violations that a campaign detects.</summary>
 public enum ViolationKind
 {
     /// <summary>An acknowledged record, or one that somebody read, is not there at the end on some replica.</summary>
@@ -25,7 +25,7 @@ public enum ViolationKind
     ReplicasDiffer,
 
     /// <summary>
-    /// What a group committed is not committed any more, or something else is that it never committed.
+    /// A group's committed offset was lost, or the group has an offset that it never committed.
     /// </summary>
     CommitLost,
 
@@ -80,7 +80,7 @@ public enum ViolationKind
 /// When the record concerned was acknowledged or read, since the campaign began; at the end where it was neither.
 /// </param>
 /// <param name="Text">Which record, where, and what was there instead.</param>
-/// <param name="Partition">-1 where it is of none.</param>
+/// <param name="Partition">The affected partition, or -1 if the violation isn't specific to one.</param>
 public sealed record Violation(ViolationKind Kind, int Partition, TimeSpan At, string Text)
 {
     public override string ToString() =>

@@ -42,7 +42,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
             "net10.0",
             OperatingSystem.IsWindows() ? "bench-streams.exe" : "bench-streams");
 
-    /// <summary>Does nothing the second time.</summary>
+    /// <summary>Starts the application unless it's already started.</summary>
     public void Begin()
     {
         if (_instances[0] is not null)
@@ -135,7 +135,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
     }
 
     /// <summary>
-    /// An instance that has ended by itself has failed: what a cluster does while nodes are killed is no reason for it.
+    /// Reports and restarts instances that exited on their own. The application must survive node kills.
     /// </summary>
     private void ReportAndRestartExitedInstances()
     {
@@ -195,7 +195,7 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
             }
             catch (ClientException e) when (e.IsRetriable)
             {
-                // Nodes are killed: it asks again.
+                // Expected while nodes are being killed. Retry.
             }
             catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
             {

@@ -66,7 +66,7 @@ public sealed class DamageTargets(string topic, Random random)
         }
 
         TopicPartition? partition = parsed.Topic == TopicNames.ClusterMetadata ? null : parsed;
-        var ofRecords = parsed.Topic == topic ? DirectoryPart.LoadRecords : DirectoryPart.InternalRecords;
+        var recordsPart = parsed.Topic == topic ? DirectoryPart.LoadRecords : DirectoryPart.InternalRecords;
         DamageTarget Target(string path, DirectoryPart part, string kind) =>
             new(path, partition is null ? QuorumPartOf(kind) : part, kind, partition);
         string GetSegmentKind(string path) => path == segments[^1] ? "active segment" : "closed segment";
@@ -74,8 +74,8 @@ public sealed class DamageTargets(string topic, Random random)
             Path.HasExtension(path) ? Path.GetExtension(path) : Path.GetFileName(path);
         return
         [
-            Target(folder, ofRecords, "folder"),
-            .. segments.Select(path => Target(path, ofRecords, GetSegmentKind(path))),
+            Target(folder, recordsPart, "folder"),
+            .. segments.Select(path => Target(path, recordsPart, GetSegmentKind(path))),
             .. files.Except(segments).Select(path => Target(path, DirectoryPart.PartitionFiles, GetFileKind(path))),
         ];
     }

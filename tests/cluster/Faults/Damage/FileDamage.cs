@@ -9,7 +9,7 @@ public static class FileDamage
     private const int UncheckedBytes = 17;
 
     /// <summary>Flips a bit, zeroes a block, truncates or deletes. A folder or an empty file is deleted.</summary>
-    /// <returns>What was done, for a sentence.</returns>
+    /// <returns>A description of the damage for use in a message.</returns>
     public static string Inflict(string path, Random random)
     {
         if (Directory.Exists(path))
@@ -31,7 +31,7 @@ public static class FileDamage
         using var file =
             new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         var position = random.NextInt64(Math.Max(1, UsedBytesOf(file)));
-        var done = kind switch
+        var description = kind switch
         {
             1 => Truncate(file, position),
             2 => ZeroBlock(file, position / BlockBytes * BlockBytes),
@@ -41,7 +41,7 @@ public static class FileDamage
         };
         // The damage must outlast a power cut.
         file.Flush(flushToDisk: true);
-        return done;
+        return description;
     }
 
     /// <summary>The length without the zeros with which an active index is preallocated.</summary>

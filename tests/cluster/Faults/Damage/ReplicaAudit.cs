@@ -31,12 +31,12 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
     public IReadOnlyList<string> WaitUntilIntact(IEnumerable<TopicPartition> partitions)
     {
         var clock = Stopwatch.StartNew();
-        var left = partitions.Distinct().ToList();
+        var remaining = partitions.Distinct().ToList();
         while (true)
         {
-            var problems = left.Select(partition => (Partition: partition, Text: FindProblem(partition)))
+            var problems = remaining.Select(partition => (Partition: partition, Text: FindProblem(partition)))
                 .Where(found => found.Text is not null).ToList();
-            left = problems.ConvertAll(problem => problem.Partition);
+            remaining = problems.ConvertAll(problem => problem.Partition);
             List<string> texts =
                 [.. problems.Select(problem => $"{problem.Partition}: {problem.Text}"), .. DescribePendingRepairs()];
             if (texts.Count == 0 || clock.Elapsed > RepairTimeout)

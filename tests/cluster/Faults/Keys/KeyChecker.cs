@@ -20,7 +20,7 @@ public sealed class KeyChecker
     private readonly List<Violation> _violations = [];
     private readonly List<Step> _steps = [];
 
-    /// <summary>The versions that the key has had. An offset inside an append is none.</summary>
+    /// <summary>The versions that the key has had. Only the last offset of an append is a version.</summary>
     private readonly HashSet<long> _versions = [KeyVersion.None];
 
     private KeyChecker(string key, IReadOnlyList<KeyedRecord> log)
@@ -74,7 +74,7 @@ public sealed class KeyChecker
             CheckAppend(append, [.. places[append.Number]]);
         }
 
-        // The log shows this only if it has both.
+        // Detect two successes on the same expected version. The log reveals this only if it contains both appends.
         var acknowledged = appends.Where(
             append => append is { Outcome: AppendOutcome.Acknowledged, Expected: not KeyVersion.Any });
         foreach (var rivals in acknowledged.GroupBy(append => append.Expected).Where(rivals => rivals.Count() > 1))
@@ -86,7 +86,7 @@ public sealed class KeyChecker
         }
     }
 
-    /// <param name="places">Of its records in the log.</param>
+    /// <param name="places">The indexes of the append's records in the log.</param>
     private void CheckAppend(KeyAppend append, List<int> places)
     {
         var records = places.ConvertAll(place => _log[place]);
@@ -104,9 +104,9 @@ public sealed class KeyChecker
         }
 
         var version = records[^1].Offset;
-        var whole = Enumerable.Range(0, append.Count)
+        var expectedRecords = Enumerable.Range(0, append.Count)
             .Select(index => new KeyedRecord(version - append.Count + 1 + index, append.Number, index));
-        if (!records.SequenceEqual(whole))
+        if (!records.SequenceEqual(expectedRecords))
         {
             var hasCopies = records.DistinctBy(record => record.Index).Count() < records.Count;
             Report(
@@ -194,13 +194,13 @@ public sealed class KeyChecker
     private void CompareRecords(
         string what, TimeSpan at, IReadOnlyList<KeyedRecord> expected, IReadOnlyList<KeyedRecord> actual)
     {
-        var equal = expected.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
-        if (equal < Math.Max(expected.Count, actual.Count))
+        var commonPrefixLength = expected.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
+        if (commonPrefixLength < Math.Max(expected.Count, actual.Count))
         {
             Report(
                 ViolationKind.WrongRead,
                 at,
-                $"{what} has {FormatRecords(actual.Skip(equal))} where the log has {FormatRecords(expected.Skip(equal))}");
+                $"{what} has {FormatRecords(actual.Skip(commonPrefixLength))} where the log has {FormatRecords(expected.Skip(commonPrefixLength))}");
         }
     }
 

@@ -33,8 +33,8 @@ public enum AppendOutcome
 public abstract record KeyOperation(TimeSpan Began, TimeSpan Ended, long Version);
 
 /// <summary>A conditional append with all its retries. A plain produce is an append that expects any version.</summary>
-/// <param name="Number">No other append has it.</param>
-/// <param name="Count">Of its records.</param>
+/// <param name="Number">The unique number of the append.</param>
+/// <param name="Count">The number of records in the append.</param>
 public sealed record KeyAppend(
     TimeSpan Began, TimeSpan Ended, long Number, int Count, long Expected, AppendOutcome Outcome, long Version = -1)
     : KeyOperation(Began, Ended, Version)

@@ -102,7 +102,7 @@ internal sealed class KeyWorker(
     }
 
     /// <summary>
-    /// Some appends are given up at once. Half of them have an id of the application, with which they may be repeated.
+    /// Sends a random append. Some are canceled almost immediately. Half carry an append ID and may be retried with it.
     /// </summary>
     private async Task AppendAsync(string key)
     {
@@ -114,9 +114,9 @@ internal sealed class KeyWorker(
         };
         var count = random.Next(3) == 0 ? random.Next(2, KeyedRecord.MaxPerAppend + 1) : 1;
         var append = BeginAppend(count, expected);
-        using var givingUp = new CancellationTokenSource(random.Next(20) == 0 ? random.Next(1, 4) : Timeout.Infinite);
+        using var cancellationSource = new CancellationTokenSource(random.Next(20) == 0 ? random.Next(1, 4) : Timeout.Infinite);
         var id = random.Next(2) == 0 ? $"{append.Number}" : null;
-        append = await SendAsync(key, append, id, givingUp.Token);
+        append = await SendAsync(key, append, id, cancellationSource.Token);
         while (append.Outcome == AppendOutcome.Unknown && id is not null && random.Next(3) > 0)
         {
             var repeated = await SendAsync(key, append, id, CancellationToken.None);

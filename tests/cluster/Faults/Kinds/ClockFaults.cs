@@ -7,8 +7,8 @@ internal static class ClockFaults
     private const int MaxSeconds = 20;
 
     /// <summary>
-    /// A broker whose clock is more than an hour behind refuses what others date by theirs
-    /// (<c>message.timestamp.after.max.ms</c>), as it is asked to.
+    /// Stays below one hour. A broker whose clock is further behind correctly rejects the timestamps of others
+    /// (<c>message.timestamp.after.max.ms</c>).
     /// </summary>
     private const int MaxShiftMinutes = 55;
 

@@ -8,8 +8,8 @@ namespace Milena.Faults.Kinds;
 internal static class CopyFaults
 {
     /// <summary>
-    /// Records that are copied before the kill, at most. It then comes at any step: while tasks move, before a commit,
-    /// behind it.
+    /// The maximum number of records copied before the kill. A random count lets the kill occur during a rebalance,
+    /// before a commit, or after one.
     /// </summary>
     private const int MaxBefore = 5000;
 
@@ -28,17 +28,17 @@ internal static class CopyFaults
         scene.Copying.Begin();
         WaitForMore(scene, 1 + scene.Random.Next(MaxBefore));
         var instance = scene.Random.Next(CopyLoad.Instances);
-        var time = scene.DownTime();
+        var downtime = scene.DownTime();
         var node = scene.Random.Next(2) == 0 ? default : scene.SomeLeader();
         scene.Print(
-            $"process {instance + 1} {(node.Role is null ? "" : $"and node {node.Id}, {node.Role}, ")}for {time.TotalSeconds} s, after {scene.Copying.Count} copied records");
+            $"process {instance + 1} {(node.Role is null ? "" : $"and node {node.Id}, {node.Role}, ")}for {downtime.TotalSeconds} s, after {scene.Copying.Count} copied records");
         scene.Copying.Kill(instance);
         if (node.Role is not null)
         {
             scene.Cluster.Node(node.Id).Kill();
         }
 
-        Scene.Hold(time);
+        Scene.Hold(downtime);
         scene.Copying.Start(instance);
         if (node.Role is not null)
         {

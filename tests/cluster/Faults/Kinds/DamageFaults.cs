@@ -71,10 +71,10 @@ internal static class DamageFaults
         CheckRepair(scene, damage);
     }
 
-    private static void DamageOne(Scene scene, Action<Scene, int> end)
+    private static void DamageOne(Scene scene, Action<Scene, int> stopNode)
     {
         var id = ChooseVictim(scene);
-        end(scene, id);
+        stopNode(scene, id);
         var damage = NodeDamage.InflictEverywhere(scene, id);
         scene.Cluster.Start(id);
         CheckRepair(scene, damage);
@@ -113,11 +113,11 @@ internal static class DamageFaults
     }
 
     /// <summary>An intact node starts late, so that the damaged one has a say in the first elections.</summary>
-    private static void DamageOneOfAll(Scene scene, Action<Scene> end)
+    private static void DamageOneOfAll(Scene scene, Action<Scene> stopAllNodes)
     {
         var id = ChooseVictim(scene);
         var late = scene.AnyOf([.. scene.Others(id)]);
-        end(scene);
+        stopAllNodes(scene);
         var damage = NodeDamage.InflictEverywhere(scene, id);
         var starting = Task.WhenAll(scene.Others(late).Select(early => Task.Run(() => scene.Cluster.Start(early))));
         Scene.Hold(scene.Duration(0, MaxLateSeconds));

@@ -8,7 +8,7 @@ internal static class DiskFaults
 {
     private const int DamagedBytes = 64 << 10;
 
-    /// <summary>Little, since a slow load takes long to fill more.</summary>
+    /// <summary>The free space left on the disk. It's small so that even a light load fills it quickly.</summary>
     private const int LeftKilobytes = 128;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
@@ -33,7 +33,7 @@ internal static class DiskFaults
 
     private static void FillDisk(Scene scene)
     {
-        // Elsewhere nobody would notice.
+        // Choose a node with a replica on its small disk. On any other node, the fault would have no effect.
         var id = scene.AnyOf([.. scene.Cluster.Ids.Where(item => HasReplicaOnSmallDisk(scene, item))]);
         var disk = scene.Cluster.Disks![id - 1];
         var node = scene.Cluster.Node(id);
@@ -48,7 +48,7 @@ internal static class DiskFaults
         disk.Free();
     }
 
-    /// <summary>Whether one is there that has not been moved away, which gives its folder a longer name.</summary>
+    /// <summary>Checks for a replica on the small disk, ignoring moved replicas, whose folders have a suffix.</summary>
     private static bool HasReplicaOnSmallDisk(Scene scene, int id) =>
         Directory.EnumerateDirectories(scene.Cluster.LogDirectoriesOf(id).Last(), $"{scene.Topic}-*")
             .Any(folder => !Path.GetFileName(folder).Contains('.', StringComparison.Ordinal));

@@ -1,6 +1,6 @@
 namespace Milena.Faults.Kinds;
 
-/// <summary>What a kind of fault must not cost, in silence; null: no bar.</summary>
+/// <summary>The limits on the time without acknowledgements that a fault may cause. Null means no limit.</summary>
 /// <param name="OfEach">The maximum holds for the worst single partition, too.</param>
 public sealed record Bar(TimeSpan? Median, TimeSpan Max, bool OfEach = false)
 {
@@ -26,9 +26,9 @@ public enum Needs
 }
 
 /// <summary>One kind of fault.</summary>
-/// <param name="Name">As it is chosen and printed.</param>
-/// <param name="Says">What it does, for the help.</param>
-/// <param name="Inflict">Does harm, and repairs it; says to the scene what it is about to do.</param>
+/// <param name="Name">The name used on the command line and in reports.</param>
+/// <param name="Says">The description in the help text.</param>
+/// <param name="Inflict">Announces the fault to the scene, injects it, and then repairs it.</param>
 public sealed record FaultKind(string Name, string Says, Bar? Bar, Needs Needs, Action<Scene> Inflict)
 {
     public static IReadOnlyList<FaultKind> All { get; } =

@@ -75,12 +75,12 @@ internal static class NetworkFaults
         }
     }
 
-    private static void Inflict(Scene scene, string where, Action<NodeNetwork> harm)
+    private static void Inflict(Scene scene, string where, Action<NodeNetwork> applyFault)
     {
         var time = scene.Duration(MinSeconds, MaxSeconds);
         scene.Print($"{where}, for {time.TotalSeconds} s; the controller is node {scene.Cluster.Controller()}");
         var network = scene.Cluster.Network!;
-        harm(network);
+        applyFault(network);
         Scene.Hold(time);
         network.Heal();
     }

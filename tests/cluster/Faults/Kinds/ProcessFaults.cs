@@ -7,8 +7,8 @@ namespace Milena.Faults.Kinds;
 internal static class ProcessFaults
 {
     /// <summary>
-    /// Acknowledgements of a leader whose followers stand still, before it stands still itself. Many: the responses
-    /// that were under way to the followers hold the first.
+    /// The number of records that a leader acknowledges with paused followers before it's paused too. It's large
+    /// because fetch responses already in flight carry the first records to the followers.
     /// </summary>
     private const int RecordsAhead = 200;
     private const int MinPauseSeconds = 5;
@@ -56,10 +56,10 @@ internal static class ProcessFaults
 
     private static void KillAndRestartNode(Scene scene, int id, string role)
     {
-        var time = scene.DownTime();
-        scene.Print($"node {id}, {role}, for {time.TotalSeconds} s");
+        var downtime = scene.DownTime();
+        scene.Print($"node {id}, {role}, for {downtime.TotalSeconds} s");
         scene.Cluster.Node(id).Kill();
-        Scene.Hold(time);
+        Scene.Hold(downtime);
         scene.Cluster.Start(id);
     }
 
@@ -81,7 +81,7 @@ internal static class ProcessFaults
         scene.Print($"node {id}, leader of partition {partition}, for {time.TotalSeconds} s");
         var followers = scene.Others(id).Select(scene.Cluster.Node).ToList();
         followers.ForEach(node => node.Pause(true));
-        // With acks=1 it acknowledges what nobody else has; with acks=all it does not, and the wait is over in vain.
+        // With acks=1, the leader acknowledges unreplicated records. With acks=all, it doesn't, and the wait times out.
         var goal = scene.Acknowledged + RecordsAhead;
         Wait.TryUntil(() => scene.Acknowledged >= goal, scene.LeadersAcknowledgeAlone ? Timeout : Moment);
         scene.Cluster.Node(id).Pause(true);
@@ -89,7 +89,7 @@ internal static class ProcessFaults
         Scene.Hold(time);
         if (scene.LeadersAcknowledgeAlone)
         {
-            // What it has alone is lost only where another leads by now, however slow the machine is.
+            // The unreplicated records are lost only if the leader changes, so wait for that even on a slow machine.
             Wait.Until(
                 () => scene.LeaderOf(partition) != id,
                 Timeout,
@@ -143,8 +143,8 @@ internal static class ProcessFaults
     }
 
     /// <summary>
-    /// All nodes in turn become the other build, and then all in turn what they were: most of the time both are in the
-    /// cluster.
+    /// Switches the next node to the other build. After all nodes have switched, they switch back one at a time, so the
+    /// cluster usually runs both builds.
     /// </summary>
     private static void Upgrade(Scene scene)
     {
@@ -152,9 +152,9 @@ internal static class ProcessFaults
         var id = scene.Cluster.Ids.FirstOrDefault(
             id => scene.Cluster.Node(id).Executable != first.Executable, defaultValue: 1);
         var node = scene.Cluster.Node(id);
-        var after = node.Executable == NodeProcess.Program ? scene.Cluster.From! : NodeProcess.Program;
-        scene.Print($"node {id}, which becomes {after}");
-        Restart(scene, id, () => node.Executable = after);
+        var nextExecutable = node.Executable == NodeProcess.Program ? scene.Cluster.From! : NodeProcess.Program;
+        scene.Print($"node {id}, which becomes {nextExecutable}");
+        Restart(scene, id, () => node.Executable = nextExecutable);
     }
 
     private static void KillAll(Scene scene)

@@ -29,13 +29,13 @@ internal static class Reassignments
     private static void Move(Scene scene)
     {
         var targets = ChooseTargetReplicas(scene);
-        var isTakenBack = scene.Random.Next(3) == 0;
-        scene.Print($"to {FormatTargets(targets)}{(isTakenBack ? ", and taken back" : "")}");
+        var shouldCancel = scene.Random.Next(3) == 0;
+        scene.Print($"to {FormatTargets(targets)}{(shouldCancel ? ", and taken back" : "")}");
         Reassign(scene, targets);
-        if (isTakenBack)
+        if (shouldCancel)
         {
             HoldAMoment(scene);
-            // What has come to its end by now stays where it is.
+            // Cancel the reassignments. Those that have already completed aren't reverted.
             scene.Cluster.Reassign(
                 scene.Topic, targets.ToDictionary(target => target.Key, _ => (IReadOnlyList<int>?)null));
         }
@@ -51,12 +51,12 @@ internal static class Reassignments
         var (id, role) = scene.Random.Next(2) == 0
             ? scene.SomeLeader()
             : (scene.AnyOf(targets[scene.AnyPartition()]), "to which a partition moves");
-        var isBefore = scene.Random.Next(2) == 0;
+        var killFirst = scene.Random.Next(2) == 0;
         var time = scene.DownTime();
         scene.Print(
-            $"to {FormatTargets(targets)}; node {id}, {role}, killed {(isBefore ? "before" : "after")} it is asked for, for {time.TotalSeconds} s");
+            $"to {FormatTargets(targets)}; node {id}, {role}, killed {(killFirst ? "before" : "after")} it is asked for, for {time.TotalSeconds} s");
         Action[] steps = [() => scene.Cluster.Node(id).Kill(), () => Reassign(scene, targets)];
-        foreach (var step in isBefore ? steps : [.. steps.Reverse()])
+        foreach (var step in killFirst ? steps : [.. steps.Reverse()])
         {
             step();
             HoldAMoment(scene);
@@ -70,7 +70,7 @@ internal static class Reassignments
     private static void HoldAMoment(Scene scene) =>
         Scene.Hold(TimeSpan.FromMilliseconds(scene.Random.Next(MaxMomentMs)));
 
-    /// <summary>Of each partition three nodes, the first of which is to lead it.</summary>
+    /// <summary>Chooses three random nodes for each partition. The first is the preferred leader.</summary>
     private static Dictionary<int, IReadOnlyList<int>> ChooseTargetReplicas(Scene scene) =>
         scene.Replicas().Index().ToDictionary(
             partition => partition.Index,

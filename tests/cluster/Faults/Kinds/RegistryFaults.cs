@@ -8,7 +8,7 @@ namespace Milena.Faults.Kinds;
 internal static class RegistryFaults
 {
     /// <summary>
-    /// Schemas that are registered before the kill, at most. It then comes at any step of a registration.
+    /// The maximum number of schemas registered before the kill, which can occur at any step of a registration.
     /// </summary>
     private const int MaxBefore = 20;
     private const int MaxStepMs = 50;

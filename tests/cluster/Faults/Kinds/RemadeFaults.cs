@@ -4,8 +4,7 @@ using Milena.Support;
 namespace Milena.Faults.Kinds;
 
 /// <summary>
-/// Starts of nodes, at whose every step something may change: topics are made again, replicas lie elsewhere, the node
-/// itself is ended.
+/// Faults that change the cluster while a node starts: they recreate topics, move replicas, or terminate the node.
 /// </summary>
 internal static class RemadeFaults
 {
@@ -43,13 +42,13 @@ internal static class RemadeFaults
     private static void RemakeTopics(Scene scene)
     {
         var topics = scene.Remade.Topics;
-        var areAll = scene.Random.Next(3) == 0;
+        var affectsAllNodes = scene.Random.Next(3) == 0;
         var isKilled = scene.Random.Next(3) > 0;
         var time = scene.DownTime();
-        IReadOnlyList<int> ids = areAll ? scene.Cluster.Ids : [scene.AnyNode()];
+        IReadOnlyList<int> ids = affectsAllNodes ? scene.Cluster.Ids : [scene.AnyNode()];
         scene.Print($"node {string.Join(", ", ids)} {(isKilled ? "killed" : "stopped")} for {time.TotalSeconds} s");
-        var before = scene.Random.Next(1, 8);
-        for (var made = 0; made < before; made++)
+        var initialRounds = scene.Random.Next(1, 8);
+        for (var made = 0; made < initialRounds; made++)
         {
             topics.RemakeNext();
         }
@@ -65,6 +64,7 @@ internal static class RemadeFaults
 
     private static void MoveLogs(Scene scene)
     {
+        // Reading the property creates the workload on first use.
         _ = scene.Remade;
         var (id, role) = scene.SomeLeader();
         var time = scene.DownTime();
@@ -72,9 +72,9 @@ internal static class RemadeFaults
         RepeatDuring(
             () =>
             {
-                foreach (var item in scene.Cluster.Ids)
+                foreach (var nodeId in scene.Cluster.Ids)
                 {
-                    scene.Cluster.MoveLogs(item);
+                    scene.Cluster.MoveLogs(nodeId);
                 }
             },
             () =>
@@ -83,7 +83,7 @@ internal static class RemadeFaults
                 KillOrStopNode(scene, id, isKilled: true);
                 Scene.Hold(time);
                 scene.Cluster.Start(id);
-                // It leads again what it led before, and reads the groups' offsets for that.
+                // The node regains its leaderships, which makes it load the group offsets.
                 scene.Cluster.WaitUntilAllInSync(scene.Topic);
             });
     }
@@ -92,12 +92,12 @@ internal static class RemadeFaults
     {
         _ = scene.Remade;
         var id = scene.AnyNode();
-        var ends = Enumerable.Range(0, scene.Random.Next(1, MaxEndedStarts + 1))
+        var interruptions = Enumerable.Range(0, scene.Random.Next(1, MaxEndedStarts + 1))
             .Select(_ => (After: ChooseTimeDuringStartup(scene), InOrder: scene.Random.Next(2) == 0)).ToList();
         scene.Print(
-            $"node {id}, {string.Join(", ", ends.Select(end => $"{(end.InOrder ? "stopped" : "killed")} {end.After.TotalSeconds:F1} s after its start"))}");
+            $"node {id}, {string.Join(", ", interruptions.Select(end => $"{(end.InOrder ? "stopped" : "killed")} {end.After.TotalSeconds:F1} s after its start"))}");
         KillOrStopNode(scene, id, isKilled: false);
-        foreach (var (after, inOrder) in ends)
+        foreach (var (after, inOrder) in interruptions)
         {
             scene.Cluster.StartAndEnd(id, after, inOrder);
         }
@@ -110,14 +110,14 @@ internal static class RemadeFaults
         var topics = scene.Remade.Topics;
         var early = scene.AnyNode();
         var late = scene.AnyOf([.. scene.Others(early)]);
-        var waits = scene.Random.Next(2) == 0 ? ChooseTimeDuringStartup(scene) : TimeSpan.Zero;
+        var timeAlone = scene.Random.Next(2) == 0 ? ChooseTimeDuringStartup(scene) : TimeSpan.Zero;
         var time = scene.Duration(MinLateSeconds, MaxLateSeconds);
         scene.Print(
-            $"{scene.Everybody}; node {early} waits alone for {waits.TotalSeconds:F1} s, and node {late} is late by {time.TotalSeconds} s");
+            $"{scene.Everybody}; node {early} waits alone for {timeAlone.TotalSeconds:F1} s, and node {late} is late by {time.TotalSeconds} s");
         Parallel.ForEach(scene.Cluster.Ids, id => KillOrStopNode(scene, id, isKilled: false));
-        if (waits > TimeSpan.Zero)
+        if (timeAlone > TimeSpan.Zero)
         {
-            scene.Cluster.StartAndEnd(early, waits, inOrder: true);
+            scene.Cluster.StartAndEnd(early, timeAlone, inOrder: true);
         }
 
         Parallel.ForEach(scene.Others(late), scene.Cluster.Start);
@@ -152,13 +152,13 @@ internal static class RemadeFaults
         }
     }
 
-    /// <summary>Does something again and again while something else happens.</summary>
+    /// <summary>Repeats an action until a fault, which runs on another thread, completes.</summary>
     private static void RepeatDuring(Action repeatedAction, Action fault)
     {
-        var happening = Task.Run(fault);
+        var faultTask = Task.Run(fault);
         try
         {
-            while (!happening.IsCompleted)
+            while (!faultTask.IsCompleted)
             {
                 repeatedAction();
             }
@@ -166,7 +166,7 @@ internal static class RemadeFaults
         finally
         {
             // Nothing may start a node after the campaign has ended.
-            happening.GetAwaiter().GetResult();
+            faultTask.GetAwaiter().GetResult();
         }
     }
 }

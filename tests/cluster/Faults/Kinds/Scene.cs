@@ -10,13 +10,13 @@ using Milena.Support;
 namespace Milena.Faults.Kinds;
 
 /// <summary>The cluster and loads that a fault is inflicted on, and its random generator.</summary>
-/// <param name="acks">1 where a leader acknowledges alone what is written, -1 where the others have to have it.</param>
-/// <param name="remade">Made when it is asked for first.</param>
-/// <param name="registries">Begins when a fault needs it first.</param>
-/// <param name="copying">Begins when a fault needs it first.</param>
-/// <param name="acknowledged">How many records are acknowledged so far, of all partitions.</param>
-/// <param name="print">Takes what the fault is about to do.</param>
-/// <param name="reportViolation">Takes what the cluster did wrong, and in which partition; -1 for none.</param>
+/// <param name="acks">1 if the leader alone acknowledges writes, or -1 if it waits for the followers.</param>
+/// <param name="remade">The workload that recreates topics and groups. Created on first use.</param>
+/// <param name="registries">The schema registry workload. Started by the first fault that needs it.</param>
+/// <param name="copying">The stream application workload. Started by the first fault that needs it.</param>
+/// <param name="acknowledged">Returns the number of records acknowledged so far in all partitions.</param>
+/// <param name="print">Receives a description of the fault before it's injected.</param>
+/// <param name="reportViolation">Receives each violation and its partition, or -1 if there is none.</param>
 public sealed class Scene(
     RealCluster cluster,
     string topic,
@@ -87,7 +87,7 @@ public sealed class Scene(
         return leader;
     }
 
-    /// <summary>Of each partition, in order.</summary>
+    /// <summary>Returns the leader and leader epoch of each partition, in partition order.</summary>
     public IReadOnlyList<(int Id, int Epoch)> Leaders() =>
         [.. Cluster.Describe(Topic).Select(partition => (partition.LeaderId, partition.LeaderEpoch))];
 
@@ -100,17 +100,17 @@ public sealed class Scene(
             : (LeaderOf(partition), $"leader of partition {partition}");
     }
 
-    /// <summary>Of each partition, in order.</summary>
+    /// <summary>Returns the replicas of each partition, in partition order.</summary>
     public IReadOnlyList<IReadOnlyList<int>> Replicas() =>
         [.. Cluster.Describe(Topic).Select(partition => partition.ReplicaNodes)];
 
-    /// <summary>A node, whatever it does.</summary>
+    /// <summary>Picks a random node, regardless of its role.</summary>
     public int AnyNode() => 1 + Random.Next(Cluster.Nodes.Count);
 
     /// <summary>Picks a random element.</summary>
     public T AnyOf<T>(IReadOnlyList<T> some) => some[Random.Next(some.Count)];
 
-    /// <summary>All nodes, for a sentence.</summary>
+    /// <summary>Gets a description of all nodes for use in a message.</summary>
     public string Everybody => $"nodes 1 to {Cluster.Ids.Count}";
 
     public IEnumerable<int> Others(int id) => Cluster.Ids.Where(other => other != id);

@@ -25,8 +25,7 @@ internal static class Untouched
         CheckLeadershipIsStable);
 
     /// <remarks>
-    /// To make a topic or delete it waits for disks that have much to write, and nothing else in a node may wait with
-    /// it.
+    /// Creating or deleting a topic waits for busy disks. That wait must not block anything else in the node.
     /// </remarks>
     public static FaultKind WithTopics { get; } = new(
         "untouched-topics",
@@ -73,11 +72,11 @@ internal static class Untouched
                 $"node {was.Id} led it in epoch {was.Epoch}, and node {now.Id} does in epoch {now.Epoch}");
         }
 
-        var other = scene.Cluster.Controller();
-        if (other != controller)
+        var currentController = scene.Cluster.Controller();
+        if (currentController != controller)
         {
             scene.ReportViolation(
-                ViolationKind.FalseAlarm, -1, $"node {controller} was the controller, and node {other} is");
+                ViolationKind.FalseAlarm, -1, $"node {controller} was the controller, and node {currentController} is");
         }
     }
 

@@ -5,8 +5,7 @@ using Milena.Faults.Checking;
 namespace Milena.Faults.Load;
 
 /// <summary>
-/// The only member of a group: reads all partitions, commits how far it has come again and again, and asks what is
-/// committed.
+/// The only member of a group. It reads all partitions, and periodically commits and fetches its offsets.
 /// </summary>
 internal sealed class GroupMember : LoadConsumer
 {
@@ -38,12 +37,12 @@ internal sealed class GroupMember : LoadConsumer
 
     protected override string Progress => string.Join(", ", _committed);
 
-    /// <summary>What was last committed of a partition, and found to be so.</summary>
+    /// <summary>Returns whether each partition's confirmed committed offset is past its last record.</summary>
     protected override bool HasAll(IReadOnlyList<long> last) =>
         Enumerable.Range(0, last.Count).All(partition => Volatile.Read(ref _committed[partition]) > last[partition]);
 
     /// <summary>
-    /// The group gives it the partitions when the old one's session is over, and what is committed by then.
+    /// Creates a replacement, which resumes from the committed offsets after this member's session expires.
     /// </summary>
     protected override LoadConsumer Successor() => new GroupMember(_settings, Ledger);
 
@@ -119,7 +118,7 @@ internal sealed class GroupMember : LoadConsumer
         }
         catch (KafkaException)
         {
-            // No coordinator responds while its node is harmed. It is asked again.
+            // The coordinator doesn't respond during a fault on its node. The check is retried later.
         }
     }
 }

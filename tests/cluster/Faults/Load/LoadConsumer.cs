@@ -5,15 +5,15 @@ namespace Milena.Faults.Load;
 
 /// <summary>A consumer of the load, on a thread of its own, for as long as the campaign lasts.</summary>
 /// <remarks>
-/// A client may hang by itself: in librdkafka 2.16 two threads wait for each other's lock where a broker leaves the
-/// metadata while the client asks for the end of a leader epoch (its issue 5476). Its <c>Close</c> never returns then,
-/// which tells it from one that a cluster does not respond.
+/// A client can hang on its own: librdkafka 2.16 deadlocks if a broker leaves the metadata while the client requests
+/// the end offset of a leader epoch (librdkafka issue 5476). <c>Close</c> then never returns, which distinguishes this
+/// case from an unresponsive cluster.
 /// </remarks>
 public abstract class LoadConsumer : IDisposable
 {
     protected static readonly TimeSpan PollTime = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>More than a client waits for a node that responds nothing.</summary>
+    /// <summary>Longer than a client waits for an unresponsive node.</summary>
     private static readonly TimeSpan CloseTime = TimeSpan.FromSeconds(30);
 
     private readonly LoadThread _thread;
@@ -33,12 +33,10 @@ public abstract class LoadConsumer : IDisposable
 
     public void Start() => _thread.Start();
 
-    /// <summary>Waits until all up to an offset of each partition is done with, and ends.</summary>
-    /// <param name="last">The offset by partition.</param>
-    /// <returns>
-    /// Null; or, where its client hangs before it is that far, another one that goes on from there once it is started.
-    /// </returns>
-    /// <exception cref="TimeoutException">It does not come that far, and not because of its client.</exception>
+    /// <summary>Waits until each partition is consumed through the given offset, and then stops.</summary>
+    /// <param name="last">The last offset to consume, by partition.</param>
+    /// <returns>Null on success, or an unstarted replacement if the client hung before it finished.</returns>
+    /// <exception cref="TimeoutException">The offsets weren't reached, although the client didn't hang.</exception>
     public LoadConsumer? Finish(IReadOnlyList<long> last, TimeSpan timeout, TimeSpan? closeTime = null)
     {
         var hasAll = Wait.TryUntil(() => HasAll(last), timeout);
@@ -68,18 +66,17 @@ public abstract class LoadConsumer : IDisposable
 
     protected abstract bool HasAll(IReadOnlyList<long> last);
 
-    /// <summary>How far it is, for a sentence.</summary>
+    /// <summary>Gets a description of the consumer's position for use in a message.</summary>
     protected abstract string Progress { get; }
 
-    /// <summary>One that goes on from where this one is.</summary>
+    /// <summary>Creates a consumer that resumes from this consumer's position.</summary>
     protected abstract LoadConsumer Successor();
 
-    /// <summary>What the member of a group is given next; null for nothing yet.</summary>
+    /// <summary>Polls for a group member's next record. Returns null if none is available.</summary>
     /// <remarks>
-    /// librdkafka tells its application where the group's offsets could not be fetched, because a coordinator went,
-    /// though it has another assignment by then and fetches them for that one
-    /// (<c>rd_kafka_assignment_handle_OffsetFetch</c>). That error names no topic. One that does, as of a damaged
-    /// batch, is a violation.
+    /// librdkafka reports an offset fetch that failed due to a lost coordinator, even if it's already fetching offsets
+    /// for a newer assignment (<c>rd_kafka_assignment_handle_OffsetFetch</c>). That error has no topic and is ignored.
+    /// An error with a topic, such as a corrupt batch, is a violation.
     /// </remarks>
     private protected ConsumeResult<Ignore, byte[]>? Next(LoadSettings settings, IConsumer<Ignore, byte[]> consumer)
     {
@@ -116,7 +113,7 @@ public abstract class LoadConsumer : IDisposable
 
     private void ForwardLogLine(LoadSettings settings, LogMessage line)
     {
-        // After each commit it lists its partitions.
+        // Skip the partition list that librdkafka logs after each commit.
         if (!line.Facility.StartsWith("DUMP", StringComparison.Ordinal))
         {
             settings.OnGroupLine?.Invoke($"{Name} {line.Facility}: {line.Message}");

@@ -36,7 +36,7 @@ internal sealed class LoadReader : LoadConsumer
 
     protected override void Run()
     {
-        // No record is ever deleted here, so there is no offset to be thrown back from.
+        // No record is ever deleted from this topic, so any offset reset is an error.
         using var consumer = Build(_settings, Name, AutoOffsetReset.Error);
         Assign(consumer, back: 0);
         while (!IsStopping)
@@ -73,7 +73,7 @@ internal sealed class LoadReader : LoadConsumer
         }
         catch (ConsumeException e) when (e.Error.Code is ErrorCode.Local_AutoOffsetReset or ErrorCode.OffsetOutOfRange)
         {
-            // It stays where it was.
+            // Record the error and retry from the same position.
             var partition = e.ConsumerRecord.Partition.Value;
             _settings.Histories[partition].Reject(
                 Name, _settings.Clock.Elapsed, $"offset {_next[partition]}: {e.Error.Reason}");

@@ -29,8 +29,8 @@ internal sealed class LoadThread : IDisposable
 
     /// <summary>Tells the thread to end.</summary>
     /// <returns>
-    /// Whether it did so in time. One that did not is left to itself: it waits in the client's library, which nobody
-    /// can end.
+    /// True if the thread exited in time. Otherwise, it's abandoned, because it's blocked in the client library and
+    /// can't be interrupted.
     /// </returns>
     public bool Stop(TimeSpan timeout)
     {

@@ -9,9 +9,8 @@ namespace Milena.Faults.Load;
 /// what was acknowledged where.
 /// </summary>
 /// <remarks>
-/// librdkafka repeats by itself what got no response, for as long as it takes. An error that it calls fatal ends the
-/// producer; what goes on then is another writer, since nobody knows which of the old one's records will still come to
-/// be.
+/// librdkafka retries unanswered requests indefinitely. After a fatal error, a new producer continues under a new
+/// writer number, because it's unknown which of the old producer's records will still be written.
 /// </remarks>
 internal sealed class LoadWriter : IDisposable
 {
@@ -104,7 +103,7 @@ internal sealed class LoadWriter : IDisposable
         }
     }
 
-    /// <returns>False when too much waits already.</returns>
+    /// <returns>False if the producer's queue is full or a fatal error occurred.</returns>
     private bool TryWrite(IProducer<Null, byte[]> producer, int partition, Value value)
     {
         try

@@ -9,8 +9,8 @@ namespace Milena.Faults.Load;
 /// commits how far it has come.
 /// </summary>
 /// <remarks>
-/// What it first reads of a partition tells what was reported as committed, since nothing but the load's records has
-/// offsets here.
+/// The first offset read from a partition reveals the reported committed offset, because the topic contains only the
+/// load's records.
 /// </remarks>
 internal sealed class SharingMember : LoadConsumer
 {
@@ -55,21 +55,21 @@ internal sealed class SharingMember : LoadConsumer
                     (_, partitions) => ForgetPositions(partitions.Select(partition => partition.TopicPartition))),
             _group.Protocol);
         var isMember = false;
-        var since = Stopwatch.StartNew();
+        var sinceMembershipChange = Stopwatch.StartNew();
         var sinceCommit = Stopwatch.StartNew();
         while (!IsStopping)
         {
-            if (!isMember && since.Elapsed >= (_number == 1 ? TimeSpan.Zero : Away))
+            if (!isMember && sinceMembershipChange.Elapsed >= (_number == 1 ? TimeSpan.Zero : Away))
             {
                 consumer.Subscribe(_settings.Topic);
                 isMember = true;
-                since = Stopwatch.StartNew();
+                sinceMembershipChange = Stopwatch.StartNew();
             }
-            else if (isMember && _number > 1 && since.Elapsed >= Stay)
+            else if (isMember && _number > 1 && sinceMembershipChange.Elapsed >= Stay)
             {
                 consumer.Unsubscribe();
                 isMember = false;
-                since = Stopwatch.StartNew();
+                sinceMembershipChange = Stopwatch.StartNew();
             }
 
             ReadOne(consumer);
@@ -84,7 +84,7 @@ internal sealed class SharingMember : LoadConsumer
     }
 
     /// <summary>
-    /// In the consumer protocol these are added to those that the member has, and it gives up only some.
+    /// Records newly assigned partitions. In the consumer protocol, assignments and revocations are incremental.
     /// </summary>
     private void OnPartitionsAssigned(List<TopicPartition> partitions)
     {

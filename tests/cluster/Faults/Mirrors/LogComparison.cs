@@ -8,7 +8,7 @@ namespace Milena.Faults.Mirrors;
 /// </summary>
 public static partial class LogComparison
 {
-    /// <summary>The names are base offsets of one width: their order is the log's.</summary>
+    /// <summary>Lists segment files in log order. Their names are fixed-width base offsets.</summary>
     public static IEnumerable<string> SegmentsOf(string folder) =>
         Directory.GetFiles(folder, "*.log").Order(StringComparer.Ordinal);
 

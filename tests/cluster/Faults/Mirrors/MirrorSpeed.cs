@@ -99,14 +99,15 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     }
 
     /// <summary>
-    /// With its defaults and the JVM's options of Kafka's scripts, but without heartbeats and checkpoints.
+    /// Measures MirrorMaker 2 with its defaults and the JVM options of Kafka's scripts. Heartbeats and checkpoints are
+    /// disabled.
     /// </summary>
     private async Task<Cost> MeasureMirrorMakerAsync(int turn)
     {
         var alias = $"turn{turn}";
         var file = Path.Combine(own.Nodes.Node(1).Data, "mm2.properties");
         var copy = $"{alias}.{Data}";
-        string[] factors =
+        string[] settingPrefixes =
             [
                 "", "checkpoints.topic.", "heartbeats.topic.", "offset-syncs.topic.", "offset.storage.",
                 "status.storage.", "config.storage.",
@@ -122,7 +123,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             "emit.checkpoints.enabled=false",
             "sync.topic.acls.enabled=false",
             "offset-syncs.topic.location=target",
-            .. factors.Select(topic => $"{topic}replication.factor=1"),
+            .. settingPrefixes.Select(topic => $"{topic}replication.factor=1"),
         ]);
         await own.Client.Admin.CreateTopicAsync(copy, options.Partitions);
         Cost cost;
@@ -137,7 +138,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
             async Task<double> PartAsync()
             {
                 maker.ThrowIfEnded();
-                // Seldom, because the node's responses count for MirrorMaker.
+                // Poll infrequently, because the node's CPU time counts toward MirrorMaker's cost.
                 await Task.Delay(TimeSpan.FromMilliseconds(100));
                 return (double)(await own.OffsetsAsync(copy, OffsetSpec.Latest)).Sum() / options.Records;
             }
@@ -187,16 +188,16 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     /// </returns>
     private async Task<List<double>> MeasureDelaysAsync()
     {
-        const int perSecond = 50;
+        const int ticksPerSecond = 50;
         const int warmUpSeconds = 3;
         await source.Client.Admin.CreateTopicAsync(Calm, options.Partitions);
         await own.StartMirrorAsync(source, [Calm], print);
         await using var consumer = own.Client.CreateConsumer<byte[], byte[]>([Calm], group: null);
-        var ticks = (options.Seconds + warmUpSeconds) * perSecond;
-        var recordsPerTick = Math.Max(1, options.Rate / perSecond);
+        var ticks = (options.Seconds + warmUpSeconds) * ticksPerSecond;
+        var recordsPerTick = Math.Max(1, options.Rate / ticksPerSecond);
         var writing = Task.Run(async () =>
         {
-            using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1.0 / perSecond));
+            using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1.0 / ticksPerSecond));
             for (var record = 0; record < ticks * recordsPerTick; record++)
             {
                 var isFirstOfTick = record % recordsPerTick == 0;
@@ -206,7 +207,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
                 }
 
                 var sent = BitConverter.GetBytes(
-                    record < warmUpSeconds * perSecond * recordsPerTick ? 0 : Stopwatch.GetTimestamp());
+                    record < warmUpSeconds * ticksPerSecond * recordsPerTick ? 0 : Stopwatch.GetTimestamp());
                 await source.Client.Producer.PostAsync(
                     Calm, sent, new byte[options.ValueBytes], partition: record % options.Partitions);
             }

@@ -106,7 +106,7 @@ internal sealed class MovedCopier(
 
     private CopyTopics TopicsAt(Site site) => new(site.Bootstrap, load, Topic, Group, partitions);
 
-    /// <summary>Offsets of open transactions are waited for.</summary>
+    /// <summary>Fetches the group's committed offsets, waiting for open transactions to complete.</summary>
     private async Task<long[]> OffsetsAsync(Site site)
     {
         var committed = (await site.Client.Admin.ListGroupOffsetsAsync([Group], requireStable: true))[Group];

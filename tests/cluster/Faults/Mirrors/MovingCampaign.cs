@@ -157,7 +157,7 @@ internal sealed class MovingCampaign(
         while (clock.Elapsed < end);
     }
 
-    /// <summary>In the two clusters in turns.</summary>
+    /// <summary>Kills a node during a step, alternating between the two clusters.</summary>
     private Task KillDuringAsync(Func<Task> step) =>
         KillDuringAsync((options.Seed + _kills) % 2 == 0 ? source : own, step);
 

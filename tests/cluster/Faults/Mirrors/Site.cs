@@ -41,9 +41,9 @@ internal sealed class Site : IAsyncDisposable
     public static Site OfMilena(string name, int count, FaultsOptions options)
     {
         var logs = new CampaignLogs(options.Logs is null ? null : Path.Combine(options.Logs, name), count);
-        string[] alone = count == 1 ? ["default.replication.factor=1", "min.insync.replicas=1"] : [];
+        string[] singleNodeSettings = count == 1 ? ["default.replication.factor=1", "min.insync.replicas=1"] : [];
         var nodes = new RealCluster(
-            count, onLine: logs.Node, settings: [.. SmallInternalTopics, .. alone, .. options.Settings]);
+            count, onLine: logs.Node, settings: [.. SmallInternalTopics, .. singleNodeSettings, .. options.Settings]);
         try
         {
             return new(name, nodes.Start(), null, logs);
@@ -168,7 +168,7 @@ internal sealed class Site : IAsyncDisposable
         }
     }
 
-    /// <summary>Afterwards its files do not change.</summary>
+    /// <summary>Stops the cluster so that its files no longer change.</summary>
     public void Stop()
     {
         _kafka?.Stop();

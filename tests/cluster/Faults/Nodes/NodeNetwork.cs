@@ -8,12 +8,12 @@ namespace Milena.Faults.Nodes;
 /// and <c>ip</c>.
 /// </summary>
 /// <remarks>
-/// A direction of a link is cut by a permanent neighbour entry at the sender that names hardware nobody has: its
-/// packets leave and are dropped, no side is notified.
+/// To cut one direction of a link, the sender gets a permanent neighbour entry with an unused MAC address. Its packets
+/// are then dropped without either side being notified.
 /// </remarks>
 public sealed class NodeNetwork : IDisposable
 {
-    /// <summary>Where the clients are, among the nodes' ids.</summary>
+    /// <summary>The pseudo node ID that represents the clients.</summary>
     public const int Clients = 0;
 
     private const string UnusedMacAddress = "02:00:00:00:00:01";
@@ -24,7 +24,7 @@ public sealed class NodeNetwork : IDisposable
     private static readonly Lock ChoosingSubnet = new();
 
     /// <summary>
-    /// A process may have several, one after the other or at once: what one of them takes away must be its own.
+    /// Gives each network in a process a unique name, so that disposing one doesn't affect another.
     /// </summary>
     private static int _last;
 
@@ -94,7 +94,7 @@ public sealed class NodeNetwork : IDisposable
         SlowOneWay(other, one, kbit, packets);
     }
 
-    /// <summary>All links are as they were at first.</summary>
+    /// <summary>Restores all cut and throttled links.</summary>
     public void Heal()
     {
         foreach (var (from, to) in _cut)
@@ -111,7 +111,7 @@ public sealed class NodeNetwork : IDisposable
         _slow.Clear();
     }
 
-    /// <summary>Takes away what is there of it.</summary>
+    /// <summary>Deletes the namespaces and the bridge, if they exist.</summary>
     public void Dispose()
     {
         for (var id = 1; id <= _nodes; id++)
@@ -152,9 +152,9 @@ public sealed class NodeNetwork : IDisposable
 
     private void ChangeNeighbourEntry(string verb, int from, int to, params string[] more)
     {
-        string[] place = from == Clients ? [] : ["-n", Namespace(from)];
+        string[] namespaceArguments = from == Clients ? [] : ["-n", Namespace(from)];
         Shell.Run(
-            "ip", [.. place, "neigh", verb, HostOf(to), .. more, "dev", from == Clients ? Bridge : NodesInterface]);
+            "ip", [.. namespaceArguments, "neigh", verb, HostOf(to), .. more, "dev", from == Clients ? Bridge : NodesInterface]);
     }
 
     private void SlowOneWay(int from, int to, int kbit, int packets)

@@ -11,7 +11,7 @@ namespace Milena.Faults.Nodes;
 /// </summary>
 public sealed class RealCluster : IDisposable
 {
-    /// <summary>Of each partition.</summary>
+    /// <summary>The number of replicas per partition.</summary>
     public const int Replicas = 3;
 
     private const int CreateTimeoutMs = 20_000;
@@ -103,7 +103,7 @@ public sealed class RealCluster : IDisposable
     public void Start(int id) => Node(id).Start(BuildNodeArguments(id));
 
     /// <summary>Starts a node, and ends it after some time, whether it takes clients by then or not.</summary>
-    /// <param name="inOrder">SIGTERM; else SIGKILL.</param>
+    /// <param name="inOrder">True to send SIGTERM, or false to send SIGKILL.</param>
     public void StartAndEnd(int id, TimeSpan after, bool inOrder) =>
         Node(id).StartAndEnd(after, inOrder ? "TERM" : "KILL", BuildNodeArguments(id));
 
@@ -114,7 +114,7 @@ public sealed class RealCluster : IDisposable
     public string RegistryOf(int id) =>
         $"http://{RegistryAddress(id) ?? throw new InvalidOperationException("No node serves a schema registry.")}";
 
-    /// <summary>A node has two. The second is on its small disk where it has one.</summary>
+    /// <summary>Returns a node's two log directories. The second is on its small disk, if it has one.</summary>
     public IReadOnlyList<string> LogDirectoriesOf(int id) =>
         [Path.Combine(Node(id).Data, "first"), Path.Combine(_disks?[id - 1].Folder ?? Node(id).Data, "data")];
 
@@ -129,7 +129,7 @@ public sealed class RealCluster : IDisposable
     /// <summary>The node that said last that it leads the metadata quorum, among those that run.</summary>
     public int Controller() => Ids.MaxBy(id => Node(id).IsRunning ? LastEpochLed(Node(id).Output) : -1);
 
-    /// <summary>Asks again, as clients do, where there is no controller at the moment.</summary>
+    /// <summary>Creates a topic, retrying while no controller is available.</summary>
     /// <exception cref="InvalidOperationException">The cluster refused.</exception>
     public void CreateTopic(string name, int partitions) =>
         CreateTopic(new() { Name = name, NumPartitions = partitions, ReplicationFactor = Replicas });
@@ -175,7 +175,7 @@ public sealed class RealCluster : IDisposable
             },
             Timeout,
             () => $"the topic {name} is created; the last response: {result?.ErrorCode}");
-        // It exists where an earlier request was carried out and its response did not come.
+        // The topic already exists if an earlier attempt succeeded but its response was lost.
         var error = result!.ErrorCode;
         if (error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
         {
@@ -183,11 +183,11 @@ public sealed class RealCluster : IDisposable
         }
     }
 
-    /// <summary>Asks again, as clients do, where there is no controller at the moment.</summary>
+    /// <summary>Deletes a topic by name, retrying while no controller is available.</summary>
     /// <exception cref="InvalidOperationException">The cluster refused.</exception>
     public void DeleteTopic(string name) => DeleteTopic(new DeleteTopicsRequest.DeleteTopicState { Name = name }, name);
 
-    /// <summary>By the id, no later topic of the name is ever met, however often the request is repeated.</summary>
+    /// <summary>Deletes a topic by ID, so that a retry can't delete a newer topic with the same name.</summary>
     /// <exception cref="InvalidOperationException">The cluster refused.</exception>
     public void DeleteTopic(Guid id) => DeleteTopic(new DeleteTopicsRequest.DeleteTopicState { TopicId = id }, $"{id}");
 
@@ -203,7 +203,7 @@ public sealed class RealCluster : IDisposable
             },
             Timeout,
             () => $"the topic {name} is deleted; the last response: {error}");
-        // It is gone where an earlier request was carried out and its response did not come.
+        // The topic is unknown if an earlier attempt succeeded but its response was lost.
         if (error is not (ErrorCode.None or ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId))
         {
             throw new InvalidOperationException($"The topic {name} cannot be deleted: {error}");
@@ -332,11 +332,11 @@ public sealed class RealCluster : IDisposable
             },
             Timeout,
             () => $"partitions of {topic} are reassigned; the last response: {string.Join(", ", errors)}");
-        // Where one is to be cancelled it may have come to its end meanwhile.
-        var wrong = errors.Find(error => error is not (ErrorCode.None or ErrorCode.NoReassignmentInProgress));
-        if (wrong != ErrorCode.None)
+        // A reassignment may complete before its cancellation arrives.
+        var unexpectedError = errors.Find(error => error is not (ErrorCode.None or ErrorCode.NoReassignmentInProgress));
+        if (unexpectedError != ErrorCode.None)
         {
-            throw new InvalidOperationException($"Partitions of {topic} cannot be reassigned: {wrong}");
+            throw new InvalidOperationException($"Partitions of {topic} cannot be reassigned: {unexpectedError}");
         }
 
         static AlterPartitionReassignmentsRequest.ReassignablePartition CreateReassignment(
@@ -370,7 +370,7 @@ public sealed class RealCluster : IDisposable
             Timeout,
             () => $"node {id} has moved its replicas; left: {string.Join(", ", left)}");
 
-        // Asked again, a node goes on with a move that is under way.
+        // Repeating the request doesn't restart a move that's in progress.
         bool TryMove() =>
             Client.TryRequest<AlterReplicaLogDirsResponse>(
                 id, ApiKey.AlterReplicaLogDirs, 2, new AlterReplicaLogDirsRequest
@@ -392,8 +392,7 @@ public sealed class RealCluster : IDisposable
     }
 
     /// <summary>
-    /// What a node says of the topic: whether all its replicas are in sync, and of each partition who leads it, with ";
-    /// " between them.
+    /// Returns a node's view of a topic: whether all replicas are in sync, and a semicolon-separated list of leaders.
     /// </summary>
     public (bool InSync, string Leaders) StateAt(int id, string topic)
     {
@@ -473,11 +472,11 @@ public sealed class RealCluster : IDisposable
 
     private static int LastEpochLed(string output)
     {
-        const string said = "leads the metadata quorum in epoch ";
-        var at = output.LastIndexOf(said, StringComparison.Ordinal);
+        const string marker = "leads the metadata quorum in epoch ";
+        var at = output.LastIndexOf(marker, StringComparison.Ordinal);
         return at < 0
             ? -1
             : int.Parse(
-                string.Concat(output[(at + said.Length)..].TakeWhile(char.IsAsciiDigit)), CultureInfo.InvariantCulture);
+                string.Concat(output[(at + marker.Length)..].TakeWhile(char.IsAsciiDigit)), CultureInfo.InvariantCulture);
     }
 }

@@ -18,7 +18,7 @@ public sealed class SmallDisk : IDisposable
         Shell.Run("mount", "-t", "tmpfs", "-o", $"size={megabytes}m", "tmpfs", Folder);
     }
 
-    /// <summary>Null, or why there can be none here.</summary>
+    /// <summary>Gets the reason why small disks are unavailable on this machine, or null if they work.</summary>
     public static string? WhyNot =>
         RuntimeInformation.IsOSPlatform(OSPlatform.Linux) && Environment.UserName == "root"
             ? null

@@ -7,7 +7,7 @@ namespace Milena.Faults.Nodes;
 /// Linux and a C compiler, <c>cc</c>.
 /// </summary>
 /// <remarks>
-/// No namespace has a wall clock of its own, so a library that is loaded before all others responds for it.
+/// Linux namespaces don't isolate the wall clock, so a preloaded library intercepts the clock calls.
 /// </remarks>
 public sealed class WallClock : IDisposable
 {
@@ -46,7 +46,7 @@ public sealed class WallClock : IDisposable
             ? Shell.TryRun("cc", "--version")
             : "a library that is loaded first is a thing of Linux";
 
-    /// <summary>Sets it that far from the machine's.</summary>
+    /// <summary>Sets the clock's offset from the machine's clock.</summary>
     public void Shift(TimeSpan offset)
     {
         // In place, in one write: running nodes have it mapped.

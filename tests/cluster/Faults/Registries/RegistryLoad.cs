@@ -16,7 +16,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
     /// <summary>The topic that all registries keep their schemas in.</summary>
     public const string Topic = "_schemas";
 
-    /// <summary>Subjects that are deleted again and again begin so.</summary>
+    /// <summary>The name prefix of subjects that are deleted repeatedly.</summary>
     internal const string DeletedPrefix = "deleted-";
 
     private const int Clients = 4;
@@ -35,7 +35,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
     /// <summary>How many registrations were acknowledged so far.</summary>
     public int Registered => _ledger.Count;
 
-    /// <summary>Does nothing the second time.</summary>
+    /// <summary>Starts the clients unless they're already started.</summary>
     public void Begin()
     {
         if (_clients.Count > 0)
@@ -50,7 +50,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
             what => reportViolation(ViolationKind.SchemaLost, what))));
     }
 
-    /// <summary>With all nodes there, each registry lists all that any of them has acknowledged.</summary>
+    /// <summary>Verifies that each registry lists every acknowledged schema. All nodes must be running.</summary>
     public void Check()
     {
         if (_clients.Count == 0)
@@ -61,15 +61,15 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
         cluster.WaitUntilAllInSync(Topic);
         foreach (var id in cluster.Ids)
         {
-            List<(ViolationKind Kind, string What)> wrong = [];
+            List<(ViolationKind Kind, string What)> violations = [];
             Wait.TryUntil(
                 () =>
                 {
-                    wrong = FindViolations(id);
-                    return wrong.Count == 0;
+                    violations = FindViolations(id);
+                    return violations.Count == 0;
                 },
                 CheckTimeout);
-            foreach (var kind in wrong.GroupBy(entry => entry.Kind))
+            foreach (var kind in violations.GroupBy(entry => entry.Kind))
             {
                 reportViolation(
                     kind.Key, $"the registry of node {id}: {kind.First().What}; {kind.Count()} such in all");
@@ -85,7 +85,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
         _http.Dispose();
     }
 
-    /// <summary>Schemas are there to be counted, not to be compatible.</summary>
+    /// <summary>Disables compatibility checks, because the test schemas aren't meant to be compatible.</summary>
     private bool TryDisableCompatibilityChecks()
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, cluster.RegistryOf(cluster.Ids[0]) + "/config");
@@ -122,7 +122,7 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
         static bool IsDeleted(string subject) => subject.StartsWith(DeletedPrefix, StringComparison.Ordinal);
     }
 
-    /// <returns>Null where the registry does not do as it is asked.</returns>
+    /// <returns>The response body, or null if the request failed.</returns>
     private JsonNode? TrySend(HttpRequestMessage request)
     {
         try

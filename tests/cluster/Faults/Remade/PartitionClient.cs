@@ -18,7 +18,7 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
     private const int MaxBytes = 1 << 20;
 
     /// <summary>Sends one batch, once.</summary>
-    /// <returns>The first record's offset; null where the batch was refused, or nobody knows.</returns>
+    /// <returns>The first record's offset, or null if the batch was rejected or the outcome is unknown.</returns>
     public long? Write(IEnumerable<Value> values)
     {
         using var batch = new RecordBatchBuilder();
@@ -69,7 +69,7 @@ internal sealed class PartitionClient(ClusterClient client, string topic, Guid t
             ReplicaReader.ReadBatches(fetched.Records.Memory.Span, records);
             if (records.Count == before)
             {
-                // A batch comes whole, also where the first of its records are deleted.
+                // A fetch returns whole batches, which can begin with deleted records.
                 return records.FindAll(record => record.Offset >= start.Offset);
             }
 

@@ -51,8 +51,8 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
             new DeleteGroupsRequest { GroupsNames = [name] })?.Results[0].ErrorCode is ErrorCode.None
                 or ErrorCode.GroupIdNotFound);
 
-    /// <summary>Has the ledger see what the coordinator says is committed.</summary>
-    /// <returns>False where none responds.</returns>
+    /// <summary>Fetches the committed offset and checks it against the ledger.</summary>
+    /// <returns>False if no coordinator responds.</returns>
     public bool Check()
     {
         var asked = clock.Elapsed;
@@ -71,12 +71,12 @@ internal sealed class RemadeGroup(ClusterClient client, string name, string topi
         return true;
     }
 
-    private void SendAndRecordChange(long offset, Func<int, bool> ask)
+    private void SendAndRecordChange(long offset, Func<int, bool> trySend)
     {
         var coordinator = FindCoordinator();
         var sent = clock.Elapsed;
         Ledger.Try(Partition, offset);
-        if (ask(coordinator))
+        if (trySend(coordinator))
         {
             Ledger.Acknowledge(Partition, offset, sent, clock.Elapsed);
         }

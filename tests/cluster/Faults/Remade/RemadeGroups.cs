@@ -16,7 +16,7 @@ public sealed class RemadeGroups
     private readonly Random _random;
     private readonly List<RemadeGroup> _groups;
 
-    /// <param name="topic">Which the offsets are of.</param>
+    /// <param name="topic">The topic for which the groups commit offsets.</param>
     public RemadeGroups(ClusterClient client, string topic, Stopwatch clock, Random random)
     {
         _random = random;
@@ -29,7 +29,7 @@ public sealed class RemadeGroups
         ];
     }
 
-    /// <summary>Impossible responses to groups.</summary>
+    /// <summary>Gets the fetched offsets that contradict what the groups committed or deleted.</summary>
     public IEnumerable<Violation> Violations =>
         _groups.SelectMany(group => group.Ledger.Violations).Select(violation => violation with { Partition = -1 });
 

@@ -45,10 +45,10 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
     /// <summary>Deletes the topic, where there is one, makes it, and writes to it at once.</summary>
     public void Remake()
     {
-        var former = _id;
-        if (former != Guid.Empty)
+        var previousId = _id;
+        if (previousId != Guid.Empty)
         {
-            cluster.DeleteTopic(former);
+            cluster.DeleteTopic(previousId);
         }
 
         cluster.CreateTopic(name, [.. cluster.Ids.OrderBy(_ => random.Next()).Take(RealCluster.Replicas)], minInSync);
@@ -56,7 +56,7 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
             () =>
             {
                 _id = FetchTopicId();
-                return _id != former && _id != Guid.Empty;
+                return _id != previousId && _id != Guid.Empty;
             },
             Timeout,
             () => $"a node knows the topic {name} that was just made");
@@ -91,7 +91,7 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
     }
 
     /// <summary>
-    /// What is wrong with it, as a reader sees it now and as it lies on each node. All replicas must be in sync.
+    /// Checks the topic as a consumer reads it and as it's stored on each node. All replicas must be in sync.
     /// </summary>
     public IReadOnlyList<Violation> Check()
     {
@@ -122,7 +122,7 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
             Wait.Until(() => TryWrite(count), Timeout, () => $"{name} takes records");
         }
 
-        // What had no response may be there or not, so the next try has other numbers.
+        // An unanswered write may have succeeded, so each attempt uses new numbers.
         bool TryWrite(int count)
         {
             var values = Enumerable.Range(0, count).Select(_ => new Value(_history.FirstWriter, next++)).ToList();

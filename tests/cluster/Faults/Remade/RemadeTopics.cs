@@ -13,12 +13,12 @@ public sealed class RemadeTopics
 {
     private const int Count = 16;
 
-    /// <summary>So many are made again at once: a step of a node's start may be short.</summary>
+    /// <summary>The number of topics recreated in parallel, so that even short startup phases are hit.</summary>
     private const int AtOnce = 4;
 
     /// <summary>
-    /// Topics whose records must be on all replicas: with one node away they take none, and still show all that they
-    /// have.
+    /// The number of topics that require all replicas to be in sync. With one node down, they reject writes but must
+    /// remain fully readable.
     /// </summary>
     private const int StrictCount = 4;
 

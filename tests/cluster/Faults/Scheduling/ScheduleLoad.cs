@@ -73,7 +73,7 @@ public sealed class ScheduleLoad : IDisposable
     public TimeSpan MaxLateness { get; private set; }
 
     /// <summary>
-    /// Ends the writers, waits for all that must be delivered, and reports what is missing or should be.
+    /// Stops the writers, waits for due records, and reports missing deliveries and deliveries of withdrawn schedules.
     /// </summary>
     public void Finish()
     {
@@ -131,10 +131,10 @@ public sealed class ScheduleLoad : IDisposable
     /// </summary>
     private async Task ChangeAsync(string key, Random random)
     {
-        string? waiting = null;
+        string? pendingValue = null;
         for (var step = random.Next(1, 4); step > 0; step--)
         {
-            var value = waiting is not null && random.Next(3) == 0 ? null : $"{key}-{step}";
+            var value = pendingValue is not null && random.Next(3) == 0 ? null : $"{key}-{step}";
             if (value is null)
             {
                 await _client.CancelScheduleAsync(Topic, key);
@@ -147,18 +147,18 @@ public sealed class ScheduleLoad : IDisposable
                 await _client.ScheduleAsync(Topic, key, value, due);
             }
 
-            if (waiting is not null && !_shiftsClocks && DateTimeOffset.UtcNow < _sent[waiting].Due)
+            if (pendingValue is not null && !_shiftsClocks && DateTimeOffset.UtcNow < _sent[pendingValue].Due)
             {
-                _sent[waiting] = _sent[waiting] with { Fate = Fate.Withdrawn };
+                _sent[pendingValue] = _sent[pendingValue] with { Fate = Fate.Withdrawn };
             }
 
-            waiting = value;
+            pendingValue = value;
             await Task.Delay(Pause);
         }
 
-        if (waiting is not null)
+        if (pendingValue is not null)
         {
-            _sent[waiting] = _sent[waiting] with { Fate = Fate.Delivered };
+            _sent[pendingValue] = _sent[pendingValue] with { Fate = Fate.Delivered };
         }
     }
 

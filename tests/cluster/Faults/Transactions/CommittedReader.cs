@@ -63,20 +63,19 @@ internal sealed class CommittedReader : IAsyncDisposable
     {
         while (!_stopping.IsCancellationRequested)
         {
-            // A call that ends now and then tells how far the reader is, where the last thing in a partition is the end
-            // of a transaction.
-            using var turn = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            turn.CancelAfter(RetryBackoff);
+            // End the poll periodically so that the position advances when a partition ends with a transaction marker.
+            using var pollTimeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+            pollTimeout.CancelAfter(RetryBackoff);
             try
             {
-                foreach (var record in await _consumer.NextBatchAsync(turn.Token))
+                foreach (var record in await _consumer.NextBatchAsync(pollTimeout.Token))
                 {
                     _found.Add(new FoundCopy(record.Partition, record.Offset, CopiedRecord.From(record.Value)));
                 }
             }
             catch (ClientException e) when (e.IsRetriable)
             {
-                // Nodes are killed: it asks again.
+                // Expected while nodes are being killed. Retry.
             }
             catch (OperationCanceledException)
             {

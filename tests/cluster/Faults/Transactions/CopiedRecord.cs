@@ -2,11 +2,11 @@ using System.Buffers.Binary;
 
 namespace Milena.Faults.Transactions;
 
-/// <summary>What a record says that a transaction has made from one of the load.</summary>
-/// <param name="Transaction">Its number: each transaction has one of its own.</param>
-/// <param name="Count">How many records the transaction has, in all partitions.</param>
-/// <param name="Partition">Of the record that it is made from.</param>
-/// <param name="Offset">Of the record that it is made from.</param>
+/// <summary>The payload of a record that a transaction copied from the load topic.</summary>
+/// <param name="Transaction">The unique number of the transaction.</param>
+/// <param name="Count">The number of records in the transaction, across all partitions.</param>
+/// <param name="Partition">The partition of the source record.</param>
+/// <param name="Offset">The offset of the source record.</param>
 public readonly record struct CopiedRecord(long Transaction, int Count, int Partition, long Offset)
 {
     /// <summary>Its bytes: transaction i64, count i32, partition i32, offset i64, big-endian.</summary>

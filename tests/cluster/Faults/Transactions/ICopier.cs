@@ -4,8 +4,7 @@ namespace Milena.Faults.Transactions;
 internal interface ICopier
 {
     /// <summary>
-    /// How often it began again: after an error that its producer does not survive, or because another one has taken
-    /// over.
+    /// Gets the number of restarts caused by a fatal producer error or a takeover by another producer.
     /// </summary>
     int Restarts { get; }
 

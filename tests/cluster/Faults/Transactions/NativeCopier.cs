@@ -15,7 +15,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
     private const int SocketTimeoutMs = 6_000;
     private const int TransactionTimeoutMs = 20_000;
 
-    /// <summary>So long a group waits for a member whose application stands still.</summary>
+    /// <summary>The time that the group waits for a member that has stopped polling.</summary>
     private const int MaxPollIntervalMs = 20_000;
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(8);
@@ -45,7 +45,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
             }
             catch (KafkaException)
             {
-                // What it had open is aborted when its successor begins.
+                // The next producer aborts any open transaction when it initializes.
                 Restarts++;
             }
         }
@@ -77,7 +77,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
                 producer.Dispose();
             }
 
-            // One that hangs could not be disposed of either. It stays until the program ends.
+            // A hung producer can't be disposed, so it's left until the process exits.
             _isHanging = false;
         }
     }
@@ -94,8 +94,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
         }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
     /// <summary>
-    /// Partitions are given up within a call for records: what lies ready of them is dropped then, and their next
-    /// member reads it.
+    /// Creates the consumer. When a poll revokes partitions, buffered records are dropped for the next owner to read.
     /// </summary>
     private IConsumer<Ignore, byte[]> NewConsumer() => new ConsumerBuilder<Ignore, byte[]>(new ConsumerConfig
     {
@@ -129,7 +128,7 @@ internal sealed class NativeCopier(CopyTopics topics, int number, Random random,
             }
             catch (ConsumeException e) when (!e.Error.IsFatal)
             {
-                // Nodes are killed: it asks again.
+                // Expected while nodes are being killed. The caller polls again.
                 return;
             }
         }

@@ -31,7 +31,7 @@ internal sealed class TransactionCopier(
 
     public int Restarts { get; private set; }
 
-    /// <summary>Before each transaction.</summary>
+    /// <summary>Gets the delay before each transaction.</summary>
     public TimeSpan Pause { get; init; }
 
     public async Task RunAsync(CancellationToken stopping)
@@ -45,7 +45,7 @@ internal sealed class TransactionCopier(
             }
             catch (ClientException)
             {
-                // What it had open is aborted when its successor begins.
+                // The next producer aborts any open transaction when it initializes.
                 Restarts++;
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
@@ -137,7 +137,7 @@ internal sealed class TransactionCopier(
         }
     }
 
-    /// <summary>Where nobody responds, the producer gives the transaction up, and goes on with another epoch.</summary>
+    /// <summary>Aborts a transaction. Without a response, the producer abandons it and uses a new epoch.</summary>
     private async Task AbortAsync(Transaction transaction, long id)
     {
         await using (transaction)
@@ -174,7 +174,7 @@ internal sealed class TransactionCopier(
         }
     }
 
-    /// <summary>What was aborted is read again.</summary>
+    /// <summary>Rewinds to the committed offsets to reread the input of an aborted transaction.</summary>
     private static async Task SeekToCommittedAsync(Consumer<byte[], byte[]> consumer)
     {
         var assigned = consumer.Assignment;

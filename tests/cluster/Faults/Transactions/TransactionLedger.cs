@@ -4,7 +4,7 @@ using Milena.Faults.Checking;
 namespace Milena.Faults.Transactions;
 
 /// <summary>
-/// Knows how transactions have ended, and holds that against what readers of committed records were given.
+/// Tracks transaction outcomes and compares them with what read-committed consumers received.
 /// </summary>
 /// <remarks>
 /// Each transaction copies records of the load, and commits the offsets up to which it has read them. Since every
@@ -73,7 +73,7 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
         return violations;
     }
 
-    /// <summary>Each is there as a whole or not at all, and as reported to its client.</summary>
+    /// <summary>Checks that each transaction is atomic and matches the outcome reported to its client.</summary>
     private IEnumerable<Violation> CheckTransactions(string reader, IReadOnlyList<FoundCopy> copies)
     {
         var found = copies.GroupBy(copy => copy.Record.Transaction)
@@ -153,7 +153,7 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
         }
     }
 
-    /// <summary>The copies of one partition of the load stand in its order.</summary>
+    /// <summary>Checks that the copies from one source partition are in source order.</summary>
     private IEnumerable<Violation> CheckOrder(string reader, IReadOnlyList<FoundCopy> copies) =>
         copies.Zip(copies.Skip(1))
             .Where(pair => pair.Second.Record.Offset < pair.First.Record.Offset)

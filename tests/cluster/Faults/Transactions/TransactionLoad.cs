@@ -110,7 +110,7 @@ public sealed class TransactionLoad : IDisposable
                     $"transactions do not go on: the group is at {string.Join(", ", offsets)}, and the last offsets are {string.Join(", ", last)}"));
         }
 
-        // One has read all the time, the other sees what is there in the end.
+        // Check both the reader that ran throughout and a new reader that sees only the final state.
         await using var late = new CommittedReader(_topics);
         foreach (var (name, reader) in new[]
         {

@@ -9,7 +9,7 @@ using Npgsql;
 
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
-/// <summary>Each reader of Milena delivers exactly what the workloads have written.</summary>
+/// <summary>Every Milena component that reads topics must return exactly the records that the workloads wrote.</summary>
 [Trait("Set", "Full")]
 public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>, IDisposable
 {
@@ -49,7 +49,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
                 .Where(data => !data.Records.IsEmpty);
             foreach (var data in served?.Skip(1) ?? [])
             {
-                // Within the header, or right after it.
+                // Truncate all partitions but the first, inside the batch header or just after it.
                 data.Records = new Records(data.Records.Memory[..random.Next(1, RecordBatchHeader.Size + 5)]);
                 cuts++;
             }
@@ -86,9 +86,9 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
                 },
             ],
         });
-        var largest = 0;
-        await using var transport = new InterceptingTransport(response => largest = Math.Max(
-            largest,
+        var largestResponseBytes = 0;
+        await using var transport = new InterceptingTransport(response => largestResponseBytes = Math.Max(
+            largestResponseBytes,
             (response as ShareFetchResponse)?.Responses.SelectMany(topic => topic.Partitions)
                 .Sum(data => data.Records.Length)
                 ?? 0));
@@ -105,7 +105,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         }
 
         Assert.All(topics, topic => Assert.Equal(topic.Records(committed: false).ToHashSet(), read[topic.Name]));
-        Assert.InRange(largest, 1, maxBytes);
+        Assert.InRange(largestResponseBytes, 1, maxBytes);
     }
 
     [Theory]
@@ -139,7 +139,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
             RandomAccess.Write(file, "DAMAGE"u8, fileOffset: 1000);
         }
 
-        // No record matches the filter, but the damaged ones might have.
+        // No readable record matches the filter. The command must still fail, because a damaged record might match.
         var (_, exitCode, output, errors) = await NodeProcess.RunAsync(
             "consume", topic.Name, "--from", "earliest", "--key", "none", "--server", server.Address);
         Assert.Equal((1, ""), (exitCode, output));
@@ -212,7 +212,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
         await using var client = MilenaClient.Connect(target.Address);
         foreach (var topic in topics)
         {
-            // A restore closes the gaps between offsets.
+            // Ignore offsets, because a restore closes the gaps between them.
             var expected = topic.Records(committed: true).Select(record => record with { Offset = 0 });
             var restored = await ReadAsync(client, topic, new ConsumerOptions { ReadCommitted = true });
             Assert.Equal(expected, restored.Select(record => record with { Offset = 0 }));
@@ -224,7 +224,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
     public async Task A_mirror_copies_everything(int seed)
     {
         var topics = node.Topics(seed);
-        // The copy has other segments than its source, so its own cleaner would remove more.
+        // Disable the target's cleaner: with different segment boundaries, it would remove more than the source did.
         using var target = node.StartNode("--set", "log.cleaner.enable=false");
         await RunCommandAsync(
             target, "mirror", "start", "source", "--from", node.Process.Address, "--topics", $"s{seed}_.*");
@@ -252,7 +252,7 @@ public sealed class ReaderTests(WorkloadNode node) : IClassFixture<WorkloadNode>
             ["key.converter"] = "org.apache.kafka.connect.storage.StringConverter",
             ["value.converter"] = "org.apache.kafka.connect.storage.StringConverter",
             ["consumer.override.isolation.level"] = "read_committed",
-            // A task whose session expires, by default after 10 s, writes its uncommitted records again.
+            // Use a long session. If the default of 10 s expired, the task would write uncommitted records again.
             ["consumer.override.session.timeout.ms"] = "120000",
         });
         Assert.True(created.IsSuccessStatusCode, await created.Content.ReadAsStringAsync());

@@ -4,7 +4,7 @@ using Milena.Model;
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
 /// <summary>
-/// A record as it was written or read. Length and CRC stand for its value, so that a failure's message stays short.
+/// A written or read record. It stores the value's length and CRC instead of the value, to keep failure messages short.
 /// </summary>
 public sealed record StoredRecord(int Partition, long Offset, string Key, int Length, uint Crc)
 {

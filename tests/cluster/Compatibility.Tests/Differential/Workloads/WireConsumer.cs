@@ -7,8 +7,8 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
 /// <summary>
-/// Reads a topic to its end with seeded limits near the sizes of its batches, and checks each response against the size
-/// rules.
+/// Reads a whole topic with raw Fetch requests, whose random byte limits are close to the topic's batch sizes. Checks
+/// that each response honors those limits.
 /// </summary>
 public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, bool inSession)
 {
@@ -34,23 +34,24 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
             version = Math.Max(version, (short)10);
         }
 
-        var all = Enumerable.Range(0, _offsets.Length).ToArray();
-        var named = all;
+        var allPartitions = Enumerable.Range(0, _offsets.Length).ToArray();
+        var requestedPartitions = allPartitions;
         var sessionId = 0;
         var started = Stopwatch.StartNew();
         for (var epoch = 0; !_offsets.SequenceEqual(topic.EndOffsets); epoch++)
         {
             Assert.True(
                 started.Elapsed < Wait.Timeout, $"{topic.Name} stalls at offsets {string.Join(", ", _offsets)}");
-            _random.Shuffle(named);
-            var request = CreateFetchRequest(named, sessionId, inSession ? epoch : -1);
+            _random.Shuffle(requestedPartitions);
+            var request = CreateFetchRequest(requestedPartitions, sessionId, inSession ? epoch : -1);
             var response = (FetchResponse)client.Ask(ApiKey.Fetch, version, request)!;
             Assert.Equal((ErrorCode.None, inSession), (response.ErrorCode, response.SessionId != 0));
             var served = CheckAndConsumeResponse(
                 response,
                 Math.Min(request.MaxBytes, maxBytes),
                 $"version {version}, fetch {epoch} of {request.MaxBytes} bytes");
-            named = inSession ? served : all;
+            // In a fetch session, the next request lists only the partitions whose offsets have changed.
+            requestedPartitions = inSession ? served : allPartitions;
             sessionId = response.SessionId;
         }
 
@@ -64,7 +65,7 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
             _partitionLimits[partition] = NextLimit();
         }
 
-        var wanted = partitions.Select(partition => new FetchRequest.FetchPartition
+        var fetchPartitions = partitions.Select(partition => new FetchRequest.FetchPartition
         {
             Partition = partition,
             FetchOffset = _offsets[partition],
@@ -82,10 +83,11 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
             IsolationLevel = isolationLevel,
             Topics = partitions.Length == 0
                 ? []
-                : [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [.. wanted] }],
+                : [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [.. fetchPartitions] }],
         };
     }
 
+    /// <summary>Picks a limit near the header size, of 1 MiB, or within one byte of a batch's size.</summary>
     private int NextLimit() => _random.Next(6) switch
     {
         0 => _random.Next(2 * RecordBatchHeader.Size),
@@ -101,27 +103,28 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         {
             var partition = data.PartitionIndex;
             var bytes = data.Records.Length;
-            var place =
+            var context =
                 $"{fetch}, partition {partition} from {_offsets[partition]} within {_partitionLimits[partition]}";
-            Assert.True(data.ErrorCode == ErrorCode.None, $"{place}: {data.ErrorCode}");
+            Assert.True(data.ErrorCode == ErrorCode.None, $"{context}: {data.ErrorCode}");
             if (bytes > 0)
             {
                 var isWhole = RecordBatchHeader.TryRead(data.Records.Memory.Span, out var first) == ErrorCode.None
                     && first.SizeInBytes <= bytes;
-                Assert.True(isWhole, $"{place}: the first batch is cut after {bytes} bytes");
+                Assert.True(isWhole, $"{context}: the first batch is cut after {bytes} bytes");
+                // Only the first batch of a response may exceed the limits.
                 var limit = Math.Max(
                     Math.Min(maxBytes, _partitionLimits[partition]), served.Count == 0 ? first.SizeInBytes : 0);
-                Assert.True(bytes <= limit, $"{place}: {bytes} bytes exceed {limit}");
+                Assert.True(bytes <= limit, $"{context}: {bytes} bytes exceed {limit}");
                 served.Add(partition);
                 maxBytes -= bytes;
                 TakeBatches(data);
             }
 
-            // A broker may also list transactions that begin after the records.
+            // Ignore aborted transactions that begin after the returned records, which a broker may also list.
             var aborted = (data.AbortedTransactions ?? []).Select(transaction => transaction.FirstOffset)
                 .Where(offset => bytes > 0 && offset < _offsets[partition]).Order();
             Transcript.Add(
-                $"{place}: {bytes} bytes up to {_offsets[partition]}, log start {data.LogStartOffset}, last stable {data.LastStableOffset}, "
+                $"{context}: {bytes} bytes up to {_offsets[partition]}, log start {data.LogStartOffset}, last stable {data.LastStableOffset}, "
                 + $"high watermark {data.HighWatermark}, aborted [{string.Join(' ', aborted)}]");
         }
 
@@ -134,13 +137,13 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
         var rest = data.Records.Memory.Span;
         while (RecordBatchHeader.TryRead(rest, out var header) == ErrorCode.None && header.SizeInBytes <= rest.Length)
         {
-            bool IsOfBatch(FetchResponse.AbortedTransaction transaction) =>
+            bool ContainsBatch(FetchResponse.AbortedTransaction transaction) =>
                 transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset;
             if (header.IsControl)
             {
-                aborted.RemoveAll(IsOfBatch);
+                aborted.RemoveAll(ContainsBatch);
             }
-            else if (header.RecordCount > 0 && !aborted.Exists(IsOfBatch))
+            else if (header.RecordCount > 0 && !aborted.Exists(ContainsBatch))
             {
                 Batches.Add(
                     (data.PartitionIndex, header.BaseOffset, header.LastOffset, header.RecordCount, header.Codec));
@@ -154,13 +157,13 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
 
     private void TakeRecords(int partition, RecordBatchHeader header, ReadOnlySpan<byte> payload)
     {
-        PooledBytes? unpacked = null;
+        PooledBytes? decompressed = null;
         Assert.True(
             header.Codec == CompressionCodec.None
-                || Compression.TryDecompress(header.Codec, payload, 1 << 24, out unpacked, out _));
-        using (unpacked)
+                || Compression.TryDecompress(header.Codec, payload, 1 << 24, out decompressed, out _));
+        using (decompressed)
         {
-            var reader = new RecordReader(unpacked is null ? payload : unpacked.Span);
+            var reader = new RecordReader(decompressed is null ? payload : decompressed.Span);
             while (reader.TryRead(out var record))
             {
                 _records.Add(StoredRecord.Of(

@@ -6,13 +6,14 @@ namespace Milena.Compatibility.Tests.Differential.Workloads;
 public enum Shape
 {
     /// <summary>
-    /// Many partitions with one large record each. Even seeds have 64 of 900 kB, more than Java's default fetch holds.
+    /// Many partitions with one large record each. Even seeds have 64 records of 900 kB, which exceeds the Java
+    /// client's default fetch size.
     /// </summary>
     Wide,
 
     /// <summary>
-    /// Batches within a byte of readers' limits, of the rest of a segment, and of the largest batch that a topic
-    /// accepts.
+    /// Batch sizes within one byte of a limit: a reader's fetch limit, the space left in a segment, or the topic's
+    /// maximum batch size.
     /// </summary>
     Limits,
 
@@ -36,7 +37,7 @@ public sealed class Workload
     private const int Producers = 2;
     private const long Timestamp = 1_700_000_000_000;
 
-    /// <summary>The partition limits of our readers.</summary>
+    /// <summary>The per-partition fetch limits that Milena's own readers use.</summary>
     private static readonly int[] ReaderLimits = [32 << 10, 64 << 10, 256 << 10];
 
     private readonly Random _random;
@@ -136,7 +137,7 @@ public sealed class Workload
 
     private void AddMixed(bool transactional)
     {
-        var open = new SortedSet<int>();
+        var producersInTransaction = new SortedSet<int>();
         var commit = false;
         for (var i = 0; i < 48; i++)
         {
@@ -157,20 +158,20 @@ public sealed class Workload
                 continue;
             }
 
-            var beginsTransaction = open.Add(producer);
+            var beginsTransaction = producersInTransaction.Add(producer);
             if (!beginsTransaction && _random.Next(2) == 0)
             {
-                open.Remove(producer);
+                producersInTransaction.Remove(producer);
                 _steps.Add(new EndTransaction(producer, commit));
                 commit = !commit;
             }
         }
 
-        _steps.AddRange(open.Select(producer => new EndTransaction(producer, Commit: false)));
+        _steps.AddRange(producersInTransaction.Select(producer => new EndTransaction(producer, Commit: false)));
     }
 
     /// <summary>
-    /// An uncompressed batch of this size. It may miss by a byte where a length needs a longer varint.
+    /// Creates an uncompressed batch of the given size. The size may be off by one byte at a varint length boundary.
     /// </summary>
     private Append CreateBatchOfSize(int partition, int bytes, int records)
     {
@@ -182,6 +183,8 @@ public sealed class Workload
             NoProducer,
             CompressionCodec.None,
             [.. Enumerable.Range(0, records).Select(index => (NextKey(), Value(index, length)))]);
+
+        // Resize the first value to hit the target. Repeat, because resizing can change the length of varints.
         for (var attempt = 0; attempt < 3; attempt++)
         {
             length = Math.Max(0, length + bytes - append.Build().Length);

@@ -3,7 +3,7 @@ using Milena.Support;
 namespace Milena.Compatibility.Tests.Differential.Workloads;
 
 /// <summary>
-/// A node with all services that read topics, and with the workloads of each seed that a test asks for.
+/// A node that runs all services that read topics. It writes the workloads of a seed on first use.
 /// </summary>
 public sealed class WorkloadNode : IDisposable
 {
@@ -22,7 +22,7 @@ public sealed class WorkloadNode : IDisposable
 
     public string Postgres { get; } = FreeAddress();
 
-    /// <summary>One topic of each shape.</summary>
+    /// <summary>Returns one topic of each shape, and writes them on the first call for the seed.</summary>
     public WrittenTopic[] Topics(int seed)
     {
         if (!_topics.TryGetValue(seed, out var topics))

@@ -35,6 +35,8 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
         var (kafka, milena) = brokers.Write(new Workload(shape, seed));
         Assert.Equal(kafka.Responses, milena.Responses);
         Assert.Equal(kafka.Segments, milena.Segments);
+
+        // Read at both isolation levels, with and without a fetch session.
         for (var run = 0; run < 4; run++)
         {
             var committed = run % 2 == 1;
@@ -44,7 +46,7 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
             Assert.Equal(kafka.Records(committed), expected.ReadAll(brokers.KafkaPort, FetchMaxBytes));
             Assert.Equal(kafka.Records(committed), actual.ReadAll(brokers.MilenaPort, FetchMaxBytes));
             Assert.Equal(expected.Batches.ToList(), [.. actual.Batches]);
-            // The README says why the responses of these two shapes may be divided differently.
+            // For these two shapes, the brokers may split records into responses differently. The README explains why.
             if (shape is not (Shape.Tiered or Shape.Compacted))
             {
                 var difference = expected.Transcript.Zip(actual.Transcript)
@@ -60,7 +62,7 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
     public void A_fetch_does_not_wait_for_bytes_that_are_there_but_do_not_fit()
     {
         var (kafka, milena) = brokers.Write(new Workload(Shape.Wide, seed: 101));
-        // The first batch fits, and the second lacks one byte.
+        // The limit fits the first batch, and is one byte too small for both.
         var bytes = kafka.Responses[0].Bytes + kafka.Responses[1].Bytes - 1;
         int[] expected = [kafka.Responses[0].Bytes, 0];
         Assert.Equal(expected, FetchAtLeast(bytes, brokers.KafkaPort, kafka, 0, 1));
@@ -76,7 +78,8 @@ public sealed class WorkloadTests(WorkloadTests.Brokers brokers) : IClassFixture
             FetchAtLeast(FetchMaxBytes, brokers.MilenaPort, milena, 1));
     }
 
-    /// <summary>Lets the broker wait longer than the client does, so a fetch that waits fails.</summary>
+    /// <summary>MaxWaitMs exceeds the client's timeout, so the test fails if the broker waits.</summary>
+    /// <returns>The number of bytes returned for each partition.</returns>
     private static int[] FetchAtLeast(int bytes, int port, WrittenTopic topic, params int[] partitions)
     {
         using var client = new WireClient("127.0.0.1", port);

@@ -9,6 +9,7 @@ namespace Milena.Compatibility.Tests.Differential.Workloads;
 /// <summary>Writes a workload to a broker, and models what readers must find there.</summary>
 public sealed class WrittenTopic
 {
+    // Special ListOffsets timestamps.
     private const long Latest = -1;
     private const long EarliestLocal = -4;
 
@@ -51,7 +52,7 @@ public sealed class WrittenTopic
         }
 
         Segments = [.. Enumerable.Range(0, workload.Partitions).Select(SegmentsOf)];
-        // Both start after the last write, so that the result does not depend on timing.
+        // Compaction and local retention start only after the last write, so that timing cannot affect the result.
         if (workload.Shape == Shape.Compacted)
         {
             Compact();
@@ -179,6 +180,8 @@ public sealed class WrittenTopic
             Committed = end.Commit,
         };
         Assert.Equal(ErrorCode.None, _session.Prepare<EndTxnResponse>(ApiKey.EndTxn, 3, request).ErrorCode);
+
+        // The marker takes one offset in each partition of the transaction.
         foreach (var partition in producer.Open.Select(record => record.Partition).Distinct())
         {
             EndOffsets[partition]++;
@@ -194,7 +197,8 @@ public sealed class WrittenTopic
     }
 
     /// <summary>
-    /// The cleaner keeps the last record of each key in the closed segments, and does not look at the active one.
+    /// Compacts the topic and updates the expected records. The cleaner keeps the last record of each key in the closed
+    /// segments, and ignores the active segment.
     /// </summary>
     private void Compact()
     {
@@ -238,11 +242,12 @@ public sealed class WrittenTopic
             .Select(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture)).Order(),
     ];
 
-    private void AwaitAll(string what, Func<int, bool> holds) =>
-        Await(what, () => Enumerable.Range(0, Workload.Partitions).All(holds));
+    private void AwaitAll(string description, Func<int, bool> condition) =>
+        Await(description, () => Enumerable.Range(0, Workload.Partitions).All(condition));
 
-    private void Await(string what, Func<bool> holds) => Wait.Until(holds, () => $"{Name}: {what}");
+    private void Await(string description, Func<bool> condition) => Wait.Until(condition, () => $"{Name}: {description}");
 
+    /// <param name="Open">The records of the producer's current transaction.</param>
     private sealed record TransactionalProducer(
         string Name, long Id, short Epoch, int[] Sequences, List<StoredRecord> Open);
 }
