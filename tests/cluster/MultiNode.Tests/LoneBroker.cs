@@ -20,8 +20,8 @@ internal sealed class LoneBroker : IDisposable
 {
     private readonly ReplicaHost _replicas;
 
-    /// <param name="records">Of the metadata log, beside those of the broker and its topics.</param>
-    /// <param name="topics">With one partition each.</param>
+    /// <param name="records">Metadata records to apply in addition to those for the broker and its topics.</param>
+    /// <param name="topics">The topics to create, with one partition each.</param>
     public LoneBroker(IAuthorizer authorizer, IEnumerable<IMessage> records, params string[] topics)
     {
         var configuration = NodeConfiguration.Load(CommandLine.Parse(NodeModules.All, ["start"]), []);

@@ -15,7 +15,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>A topic tells which client did what, and from where, also over HTTP.</summary>
+/// <summary>The audit topic records each client's Kafka and HTTP operations, with the client's address.</summary>
 public sealed class AuditTests : IDisposable
 {
     private const string Topic = "who-did-what";
@@ -39,6 +39,8 @@ public sealed class AuditTests : IDisposable
             "--set", "offsets.topic.num.partitions=1",
         ]);
         await using var client = node.CreateClient();
+
+        // Make changes as a super user, then send HTTP requests that fail authentication or authorization.
         await client.Admin.CreateTopicAsync("orders");
         await client.Admin.SetScramPasswordAsync("alice", "a secret");
         await client.Admin.CreateAclsAsync(
@@ -63,8 +65,9 @@ public sealed class AuditTests : IDisposable
                 "alice:a secret"));
         await client.Admin.DeleteTopicAsync("orders");
 
+        // Read the audit events up to the topic deletion, which was the last operation.
         var events = new List<string>();
-        var whole = new StringBuilder();
+        var allEventsJson = new StringBuilder();
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         await node.WhenAsync(image => image.FindTopic(Topic) is not null);
         await foreach (var record in client.ConsumeAsync<string, string>(
@@ -79,7 +82,7 @@ public sealed class AuditTests : IDisposable
             events.Add(data["authorizationInfo"] is { } decision
                 ? $"{data["authenticationInfo"]!["principal"]} {decision["operation"]} {decision["resourceName"]} {decision["granted"]}"
                 : $"{data["methodName"]} {data["result"]!["status"]}");
-            whole.Append(record.Value);
+            allEventsJson.Append(record.Value);
             if ((string?)data["methodName"] == "kafka.DeleteTopics")
             {
                 break;
@@ -96,16 +99,16 @@ public sealed class AuditTests : IDisposable
             "User:alice Alter kafka-cluster false",
             "User:ANONYMOUS Delete orders true",
         ], events.Distinct());
-        Assert.Contains("Connect.DELETE /connectors/{connector}", whole.ToString(), StringComparison.Ordinal);
-        Assert.Contains("\"about\":[\"User:alice\"]", whole.ToString(), StringComparison.Ordinal);
+        Assert.Contains("Connect.DELETE /connectors/{connector}", allEventsJson.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\"about\":[\"User:alice\"]", allEventsJson.ToString(), StringComparison.Ordinal);
         Assert.Contains(
             "\"about\":[\"Allow User:bob Read on Literal Topic 'orders' from *\"]",
-            whole.ToString(),
+            allEventsJson.ToString(),
             StringComparison.Ordinal);
-        Assert.Contains("\"about\":[\"user bob, client-id <default>\"]", whole.ToString(), StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", whole.ToString(), StringComparison.Ordinal);
-        Assert.DoesNotContain("a wrong one", whole.ToString(), StringComparison.Ordinal);
-        Assert.DoesNotContain("hidden", whole.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\"about\":[\"user bob, client-id <default>\"]", allEventsJson.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", allEventsJson.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("a wrong one", allEventsJson.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("hidden", allEventsJson.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -121,7 +124,7 @@ public sealed class AuditTests : IDisposable
         ]);
         await using var client = node.CreateClient();
         await client.Admin.CreateTopicAsync(Topic);
-        // The topic is there, and closed to all that a rule does not name.
+        // Once the topic has an ACL, every operation without an ACL is denied, so the audit service cannot write.
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Read)]);
         var time = new PausingClock();
         using var logs = new CapturedLogs();
@@ -129,20 +132,20 @@ public sealed class AuditTests : IDisposable
         var service =
             new AuditService(trail, "cluster", () => node.CreateClient(), () => Task.CompletedTask, time, logs);
         await service.StartAsync(default);
-        Add("first");
+        AddDenial("first");
         await time.NextPauseAsync();
         Assert.Contains(logs.Messages, line => line.Contains("wait", StringComparison.Ordinal));
-        // Rejections have half of the capacity.
+        // Denials may fill only half of the queue. Add three more than fit.
         const int capacity = AuditTrail.MaxWaiting / 2;
         for (var number = 0; number < capacity + 3; number++)
         {
-            Add($"{number}");
+            AddDenial($"{number}");
         }
 
         await client.Admin.CreateAclsAsync([Rule(AclOperation.Write)]);
         await node.WhenAsync(image => image.Access.Rules.Count == 2);
 
-        // It ends the pause after the failure. The clock stands still, so the service has all the time that it needs.
+        // Stopping ends the retry backoff. The test clock does not advance, so the final flush cannot time out.
         await service.StopAsync().InTime();
 
         Assert.Contains(
@@ -164,7 +167,7 @@ public sealed class AuditTests : IDisposable
 
         Assert.Equal(["first", .. Enumerable.Range(0, capacity).Select(number => $"{number}")], names);
 
-        void Add(string topic) =>
+        void AddDenial(string topic) =>
             trail.Add(
                 new AuditEvent.Decision(
                     trail.Now, "kafka.DeleteTopics", Principal.User("alice"), "10.0.0.1", Operation.Delete,
@@ -192,7 +195,7 @@ public sealed class AuditTests : IDisposable
             [new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write)]);
         Assert.Equal(HttpStatusCode.OK, await RegisterAsync(node, "CN=Alice,O=Acme"));
         Assert.Equal(HttpStatusCode.Forbidden, await RegisterAsync(node, "CN=Bob,O=Acme"));
-        // No rule makes a name of it.
+        // No principal mapping rule matches a subject without a CN.
         Assert.Equal(HttpStatusCode.Unauthorized, await RegisterAsync(node, "O=Acme"));
         await Assert.ThrowsAsync<HttpRequestException>(() => RegisterAsync(node, null));
     }
@@ -204,7 +207,7 @@ public sealed class AuditTests : IDisposable
     {
         using var certificate = subject is null ? null : _certificates.IssueForTls(subject);
         using var handler = new SocketsHttpHandler();
-        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => shown?.Subject == "CN=node";
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, presented, _, _) => presented?.Subject == "CN=node";
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
         using var body = new StringContent("""{"schema":"\"int\""}""", Encoding.UTF8, "application/json");

@@ -10,15 +10,15 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// Every API, asked by an anonymous client, a user without rights, one with just the right ones, one of whose rights is
-/// denied, and an administrator.
+/// Calls every API as five clients: an anonymous client, a user without permissions, a user with exactly the required
+/// permissions, a user who is denied one of them, and an administrator.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class AuthorizationTests
 {
     /// <summary>
-    /// The API, the rules that its request in <see cref="Requests"/> needs, and the error for a client that lacks the
-    /// first of them. "hidden" stands for APIs that tell such a client nothing, and have no error for it.
+    /// Columns: the API, the permissions that its request in <see cref="Requests"/> needs, and the error for a client
+    /// that lacks the first permission. "hidden" marks APIs that omit the data instead of returning an error.
     /// </summary>
     private const string Matrix = """
         Produce                       Write Topic secret                                                  TopicAuthorizationFailed
@@ -120,7 +120,7 @@ public sealed partial class AuthorizationTests
     [Fact]
     public async Task Each_api_serves_each_kind_of_client_as_the_matrix_says()
     {
-        var wrong = new List<string>();
+        var mismatches = new List<string>();
         foreach (var (api, rights, error) in Rows)
         {
             var rules = new List<AccessRule> { Rule("Describe Topic other", "nobody") };
@@ -141,12 +141,12 @@ public sealed partial class AuthorizationTests
                 var response = await GetAuthorizationOutcomeAsync(Enum.Parse<ApiKey>(api), Principal.User(client));
                 if (response != expected)
                 {
-                    wrong.Add($"{api} as {client}: {response}, and not {expected}");
+                    mismatches.Add($"{api} as {client}: {response}, and not {expected}");
                 }
             }
         }
 
-        Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+        Assert.True(mismatches.Count == 0, string.Join('\n', mismatches));
     }
 
     private static AccessRule Rule(string right, string user)
@@ -175,7 +175,7 @@ public sealed partial class AuthorizationTests
         if (_broker.Dispatcher.Handlers.Single(handler => handler.Key == key) is IGuardedApiHandler guarded
             && context.Check(guarded.Permissions[0].Operation, guarded.ResourceOf(request)) == ErrorCode.None)
         {
-            // The rest is about what this broker does not have, such as a quorum.
+            // Do not dispatch: the handler needs components that this test broker lacks, such as a quorum.
             return Allowed;
         }
 
@@ -187,7 +187,7 @@ public sealed partial class AuthorizationTests
 
         return response switch
         {
-            // There are no groups and transactions here that could be shown.
+            // This broker has no groups or transactions to list, so query the authorizer directly.
             ListGroupsResponse => GetVisibility(Resource.Group(Group)),
             ListTransactionsResponse => GetVisibility(Resource.TransactionalId(Secret)),
             DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0 ? Hidden : Allowed,

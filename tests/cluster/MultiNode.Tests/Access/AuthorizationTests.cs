@@ -12,8 +12,8 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// What each API asks of the authorizer, and what a client hears that lacks a permission. The broker has metadata, and
-/// nothing else.
+/// Tests which permissions each API checks, and the response to a client that lacks them. The test broker has only
+/// metadata.
 /// </summary>
 public sealed partial class AuthorizationTests : IDisposable
 {
@@ -22,7 +22,7 @@ public sealed partial class AuthorizationTests : IDisposable
     private const string Group = "group";
 
     /// <summary>
-    /// Kafka's table "Operations and Resources on Protocols", and what its broker asks for beyond it.
+    /// Kafka's table "Operations and Resources on Protocols", plus the additional checks that Kafka's broker makes.
     /// </summary>
     private const string Table = """
         Produce: Write Topic, Write TransactionalId
@@ -106,8 +106,8 @@ public sealed partial class AuthorizationTests : IDisposable
         """;
 
     /// <summary>
-    /// A request of each API that names a topic, a group or nothing, in a version that names topics and not their ids
-    /// if there is one. New ones each time: handlers take out what they refuse.
+    /// One sample request for each API, where possible in a version that identifies topics by name rather than id.
+    /// Each access creates new requests, because handlers remove denied entries from a request.
     /// </summary>
     private static (ApiKey Key, short Version, IRequestMessage Request)[] Requests =>
     [
@@ -260,7 +260,7 @@ public sealed partial class AuthorizationTests : IDisposable
         (ApiKey.DeleteShareGroupOffsets, 0, new DeleteShareGroupOffsetsRequest { GroupId = Group }),
     ];
 
-    /// <summary>What a client may ask before it is known, and the two APIs for its own metrics.</summary>
+    /// <summary>The APIs that are allowed before authentication, and the two client telemetry APIs.</summary>
     private static readonly ApiKey[] UnrestrictedApis =
         [
             ApiKey.ApiVersions,
@@ -327,7 +327,7 @@ public sealed partial class AuthorizationTests : IDisposable
         var produced = await RequestAsync<ProduceResponse>(ApiKey.Produce, 12, new ProduceRequest
         {
             Acks = -1,
-            TopicData = [Produced(Secret), Produced(Open)],
+            TopicData = [CreateTopicData(Secret), CreateTopicData(Open)],
         });
         Assert.Equal(
             [ErrorCode.TopicAuthorizationFailed, ErrorCode.NotLeaderOrFollower],
@@ -342,7 +342,7 @@ public sealed partial class AuthorizationTests : IDisposable
             [ErrorCode.TopicAuthorizationFailed, ErrorCode.NotLeaderOrFollower],
             fetched.Responses.Select(topic => topic.Partitions.Single().ErrorCode));
 
-        static ProduceRequest.TopicProduceData Produced(string topic) =>
+        static ProduceRequest.TopicProduceData CreateTopicData(string topic) =>
             new() { Name = topic, PartitionData = [new() { Records = new Records(Batches.Plain()) }] };
     }
 
@@ -423,7 +423,7 @@ public sealed partial class AuthorizationTests : IDisposable
     {
         var request = new CreateTopicsRequest { Topics = [new() { Name = "a" }, new() { Name = "b" }] };
         _rules.Allows = (operation, resource) => operation == Operation.Create && resource.Name == "a";
-        // There is no controller that could make what is allowed.
+        // The test broker has no controller, so NotController means that authorization succeeded.
         Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.TopicAuthorizationFailed)], await CreateAsync());
         request.Topics = [new() { Name = "a" }, new() { Name = "b" }];
         _rules.Allows = (operation, resource) => operation == Operation.Create && resource == Resource.Cluster;
@@ -456,7 +456,7 @@ public sealed partial class AuthorizationTests : IDisposable
     [Fact]
     public async Task A_topic_that_this_broker_has_yet_to_hear_of_is_deleted_only_by_a_name_that_the_client_may_delete()
     {
-        // There is no controller that could delete what goes there.
+        // The test broker has no controller, so NotController means that authorization succeeded.
         _rules.Allows = (operation, resource) =>
             resource.Type == ResourceType.Topic && (operation == Operation.Describe || resource.Name == "new");
         var response = await RequestAsync<DeleteTopicsResponse>(
@@ -604,8 +604,7 @@ public sealed partial class AuthorizationTests : IDisposable
             .InTime())!;
 
     /// <summary>
-    /// Whether a response has one of Kafka's codes for a missing permission, or tells nothing where Kafka has no code
-    /// for it.
+    /// Whether a response has an authorization error or, for APIs without such an error, omits the requested data.
     /// </summary>
     private static bool IsRejection(IResponseMessage response) => response switch
     {
@@ -627,11 +626,11 @@ public sealed partial class AuthorizationTests : IDisposable
     private static FetchResponse DecompressFetchResponse(FetchCompressedResponse packed)
     {
         Assert.True(
-            Compression.TryDecompress(CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var plain, out var reason),
+            Compression.TryDecompress(CompressionCodec.Zstd, packed.Fetch.Span, 1 << 20, out var decompressed, out var reason),
             reason);
-        using (plain)
+        using (decompressed)
         {
-            var reader = new ProtocolReader(plain!.Span.ToArray());
+            var reader = new ProtocolReader(decompressed!.Span.ToArray());
             Assert.True(FetchResponse.TryRead(ref reader, 12, out var fetched));
             return fetched;
         }
@@ -647,7 +646,7 @@ public sealed partial class AuthorizationTests : IDisposable
             _ => false,
         });
 
-    /// <summary>An authorizer that a test gives its rules, and that remembers what it was asked.</summary>
+    /// <summary>A fake authorizer with configurable decisions that records the permissions checked.</summary>
     private sealed class Rules : IAuthorizer
     {
         public Func<Operation, Resource, bool> Allows { get; set; } = (_, _) => true;

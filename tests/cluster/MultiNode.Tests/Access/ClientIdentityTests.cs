@@ -71,14 +71,14 @@ public sealed class ClientIdentityTests : IDisposable
             1, join: "", more: ["--rest-listen", "127.0.0.1:0", "--set", "milena.http.authentication=basic"]);
         await using var client = node.CreateClient();
         await client.Admin.SetScramPasswordAsync("alice", "secret");
-        using var here = ClientFrom("127.0.0.1");
-        using var there = ClientFrom("127.0.0.2");
+        using var firstClient = ClientFrom("127.0.0.1");
+        using var secondClient = ClientFrom("127.0.0.2");
         using var settings =
             new StringContent("""{"name":"one","format":"json"}""", Encoding.UTF8, "application/vnd.kafka.v2+json");
         using var created =
-            await here.PostAsync(new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing"), settings);
+            await firstClient.PostAsync(new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing"), settings);
         Assert.Equal(HttpStatusCode.OK, created.StatusCode);
-        using var found = await there.GetAsync(
+        using var found = await secondClient.GetAsync(
             new Uri(node.AddressOf(RestModule.Port)!, "/consumers/billing/instances/one/subscription"));
         Assert.Equal(HttpStatusCode.OK, found.StatusCode);
     }
@@ -92,7 +92,7 @@ public sealed class ClientIdentityTests : IDisposable
             "--connect-listen", "127.0.0.1:0", "--sql-listen", "127.0.0.1:0",
             "--set", "milena.http.tls=true",
             "--set", $"ssl.keystore.location={_nodes.IssueFile("node.pem", "CN=node")}",
-            // As where nodes have certificates of a public authority, and clients those of their company.
+            // Nodes and clients have different CAs, as when nodes use a public CA and clients use a company CA.
             "--set", $"ssl.truststore.location={_clients.Authority}",
             "--set", "ssl.client.auth=required",
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}",
@@ -103,7 +103,7 @@ public sealed class ClientIdentityTests : IDisposable
         await Wait.UntilAsync(
             () => ExecuteStatement("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"),
             () => "SQL has started, and shows the new certificate");
-        // SQL asks the connectors' service for them, and has not before.
+        // This statement makes the SQL service call the Connect service for the first time.
         Assert.Equal(HttpStatusCode.OK, ExecuteStatement("SHOW CONNECTORS;").Status);
 
         (HttpStatusCode Status, string? Served) ExecuteStatement(string statement)

@@ -8,7 +8,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Nodes that show certificates to each other, and log in on each other's listeners.</summary>
+/// <summary>Tests nodes that use mutual TLS and authenticate on each other's listeners.</summary>
 [Trait("Set", "Full")]
 public sealed class ClusterTlsTests : IDisposable
 {
@@ -33,19 +33,19 @@ public sealed class ClusterTlsTests : IDisposable
         await client.Admin.CreateTopicAsync("orders", partitions: 3, replicationFactor: 3).InTime();
         for (var i = 0; i < 9; i++)
         {
-            // Acknowledged by all three.
+            // With min.insync.replicas=3, a send completes only after all three nodes have the record.
             await client.SendAsync("orders", $"{i}", "2 apples").AsTask().InTime();
         }
 
-        using var strangers = new TestCertificates("Another CA");
+        using var untrustedCertificates = new TestCertificates("Another CA");
         using var logs = new CapturedLogs();
-        var stranger = cluster.StartAsync(4, logs, more: SettingsWith(strangers));
+        var untrustedNodeStartup = cluster.StartAsync(4, logs, more: SettingsWith(untrustedCertificates));
 
         Assert.Contains("TLS between nodes", await logs.WhenLoggedAsync("not trusted here"), StringComparison.Ordinal);
-        Assert.False(stranger.IsCompleted);
+        Assert.False(untrustedNodeStartup.IsCompleted);
     }
 
-    /// <remarks>Akka ends its actor system when a handshake that it has begun fails, for whatever reason.</remarks>
+    /// <remarks>Akka terminates its actor system when an outgoing handshake fails, for whatever reason.</remarks>
     [Fact]
     public async Task They_found_a_cluster_after_a_handshake_was_cut_off()
     {

@@ -16,7 +16,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
     private const string Outside = "is outside the folders that connectors may use";
     private const string PathName = @"(^|\.)(file|filename|path|dir|directory|folder|location|(trust|key)store|ssl\.?(key|cert|rootcert|ca\.cert))$";
 
-    /// <summary>Folders within buckets, a part of a record, and a setting that is always refused.</summary>
+    /// <summary>Settings that only look like local paths (bucket folders, a part of a record), or are always rejected.</summary>
     private static readonly string[] NoLocalPaths =
         ["topics.dir", "milena.iceberg.dir", "metadata.location", "kerberos.keytab.path"];
 
@@ -58,6 +58,8 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         string[] inside = ["allowed", "allowed/new/a", "alias/a", "allowed/..a", "other/../allowed/a"];
         string[] outside =
             ["", "allowed-too/a", "allowed/../a", "allowed/out/a", "allowed/dangling", "allowed/up", "allowed/loop"];
+
+        // Find the path settings of all built-in connectors, and validate each with allowed and forbidden paths.
         var keys = (
             from type in NodeModules.All.OfType<ConnectModule>()
                 .Single()
@@ -80,6 +82,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
             }
         }
 
+        // The restriction also applies to the file in a SQLite URL.
         const string Jdbc = "connector-plugins/JdbcSourceConnector/config/validate";
         Assert.Contains(
             "\"error_count\":0",
@@ -115,6 +118,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
         await WhenStatusAsync("RUNNING", "");
         await _cluster.StopAsync(1);
 
+        // With authentication on, the connector keeps running, but a new path, class or connector is rejected.
         await StartAsync(Secured);
         await WhenStatusAsync("RUNNING", Outside);
         await using (var client = _cluster[1].CreateClient())
@@ -139,6 +143,7 @@ public sealed class ConnectorFolderTests : IAsyncLifetime
     private async Task AssertRefusedAsync(string method, string path, params string[] settings) =>
         Assert.Matches($"\"error_code\":400.*{Outside}", await SendAsync(method, path, settings));
 
+    /// <summary>Waits until the connector and its task are both in the state, and the status contains the text.</summary>
     private async Task WhenStatusAsync(string state, string text) => await Wait.UntilAsync(
         () => SendAsync("GET", "connectors/old/status"),
         status => Regex.Count(status, $"\"state\":\"{state}\"") == 2 && status.Contains(text, StringComparison.Ordinal),

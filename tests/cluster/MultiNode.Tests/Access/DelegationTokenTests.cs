@@ -35,10 +35,10 @@ public sealed class DelegationTokenTests
             OwnerPrincipalName = null,
             MaxLifetimeMs = -1,
         };
-        await using var admin = ClientOf(UserOf("broker"));
-        await using var alice = ClientOf(UserOf("alice"));
-        await using var bob = ClientOf(UserOf("bob"));
-        await using var carol = ClientOf(UserOf("carol"));
+        await using var admin = Connect(UserOf("broker"));
+        await using var alice = Connect(UserOf("alice"));
+        await using var bob = Connect(UserOf("bob"));
+        await using var carol = Connect(UserOf("carol"));
         await admin.Admin.CreateTopicAsync("orders", replicationFactor: 1);
         await admin.Admin.CreateTopicAsync("salaries", replicationFactor: 1);
         (await admin.Admin.CreateAclsAsync([new(AclResourceType.Topic, "orders", "User:alice", AclOperation.Read)]))
@@ -49,6 +49,7 @@ public sealed class DelegationTokenTests
             (token.Owner, token.Expires - token.Issued, token.ExpiresForGood - token.Issued));
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Access.Tokens.Count == 1)));
 
+        // A token login has the owner's permissions, but cannot create further tokens.
         var login = SaslOptions.From(
             name => name == "sasl.jaas.config"
                 ? $"Module required username=\"{token.Id}\" password=\"{Convert.ToBase64String(token.Hmac.Span)}\" tokenauth=\"true\";"
@@ -70,6 +71,7 @@ public sealed class DelegationTokenTests
         await Assert.ThrowsAsync<LoginRefusedException>(
             () => CreateTokenAsync(cluster[1], login with { ActAs = "User:broker" }, create));
 
+        // The renewer (bob) and a super user can see the token. An unrelated user (carol) cannot.
         Assert.Equal(
             token.Hmac.ToArray(), Assert.Single(await bob.Admin.DescribeDelegationTokensAsync()).Hmac.ToArray());
         Assert.Single(await admin.Admin.DescribeDelegationTokensAsync(["User:alice"]));
@@ -86,6 +88,7 @@ public sealed class DelegationTokenTests
             token.Issued.AddHours(1),
             token.Expires);
 
+        // Creating a token for another owner requires permission, and the owner must be a user.
         foreach (var (user, type, error) in new[]
         {
             ("carol", "User", ErrorCode.DelegationTokenAuthorizationFailed),
@@ -106,7 +109,7 @@ public sealed class DelegationTokenTests
         await cluster[1].WhenAsync(image => image.Access.Tokens.IsEmpty);
         await Assert.ThrowsAsync<LoginRefusedException>(() => CreateTokenAsync(cluster[1], login, create));
 
-        MilenaClient ClientOf(SaslOptions sasl) =>
+        MilenaClient Connect(SaslOptions sasl) =>
             MilenaClient.Connect(cluster.BootstrapServers, new ClientOptions { Security = new() { Sasl = sasl } });
     }
 

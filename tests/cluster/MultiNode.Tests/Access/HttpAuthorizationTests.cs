@@ -14,16 +14,16 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// What each route of each service over HTTP asks of its users. A route without a row in the table fails.
+/// Tests the permissions required by every route of every HTTP service. A route missing from the table fails the test.
 /// </summary>
-/// <remarks>The pages of the console have one right in common: see <see cref="HttpLoginTests"/>.</remarks>
+/// <remarks>All console pages require the same permission: see <see cref="HttpLoginTests"/>.</remarks>
 [Trait("Set", "Full")]
 public sealed partial class HttpAuthorizationTests
 {
     /// <summary>
-    /// A route; the rights that it needs, or <c>-</c> where every user that logs in gets a response, if only to learn
-    /// that there is nothing that it may see, or <c>open</c> for a route without a login, or <c>nodes</c> for one that
-    /// lets in no user; and a query, a body or both that make sense to it.
+    /// Columns: the route, the required permissions, and optionally a valid query string, body or both.
+    /// Special permission values: <c>-</c> means that any authenticated user gets a response, which may be empty;
+    /// <c>open</c> means that no login is needed; <c>nodes</c> means that only nodes, not users, may call the route.
     /// </summary>
     private const string Table = """
         registry GET / | -
@@ -234,7 +234,7 @@ public sealed partial class HttpAuthorizationTests
     private const string Nothing = "nothing";
     private const string Administrator = "admin";
 
-    /// <summary>What stands for the names in paths. Nothing else exists.</summary>
+    /// <summary>Values for route parameters. Unlisted parameters get the name of a nonexistent resource.</summary>
     private static readonly Dictionary<string, string> Names = new()
     {
         ["topic"] = "orders",
@@ -264,7 +264,7 @@ public sealed partial class HttpAuthorizationTests
         ]);
         var rows = Table.ReplaceLineEndings("\n").Split('\n').Select(line => line.Split(" | ")).ToList();
         await Task.WhenAll(node.Context.All<OnDemandService>().Select(service => service.LoadAsync()));
-        // The registry has all of its paths once more for each context.
+        // The registry repeats all of its routes under /contexts/{context}.
         var routes = node.Context.All<IServiceEndpoint>().Where(endpoint => !endpoint.Port.IsForBrowsers)
             .SelectMany(endpoint => endpoint.Routes, (endpoint, route) => (Service: endpoint.Port.Key, Route: route))
             .Select(
@@ -296,7 +296,7 @@ public sealed partial class HttpAuthorizationTests
             """], Administrator));
 
         // Users without rights come first, because the later users delete the resources.
-        var found = rows.ToDictionary(row => row, _ => new List<string>());
+        var outcomes = rows.ToDictionary(row => row, _ => new List<string>());
         foreach (var userOf in new Func<string, string?>[]
         {
             _ => null,
@@ -313,12 +313,12 @@ public sealed partial class HttpAuthorizationTests
                 if (isUserOfRow && !row[1].Contains(' '))
                 {
                     // The row names no right, so this user does not exist.
-                    found[row].Add("");
+                    outcomes[row].Add("");
                     continue;
                 }
 
                 var status = await RequestAsync(row, user);
-                found[row].Add(status switch
+                outcomes[row].Add(status switch
                 {
                     HttpStatusCode.Unauthorized => "unknown",
                     HttpStatusCode.Forbidden => "refused",
@@ -327,21 +327,22 @@ public sealed partial class HttpAuthorizationTests
             }
         }
 
+        // Outcomes are in user order: no login, no permissions, denied, allowed, administrator.
         AssertNone("Rows that are answered otherwise", rows
             .Where(
-                row => string.Join(' ', found[row]) != row[1] switch
+                row => string.Join(' ', outcomes[row]) != row[1] switch
                 {
                     "open" => "answered answered   answered",
                     "nodes" => "unknown unknown   unknown",
                     "-" => "unknown answered   answered",
                     _ => "unknown refused refused answered answered"
                 })
-            .Select(row => $"{row[0]} | {row[1]}: {string.Join(' ', found[row])}"));
+            .Select(row => $"{row[0]} | {row[1]}: {string.Join(' ', outcomes[row])}"));
 
         async Task<HttpStatusCode> RequestAsync(string[] row, string? user)
         {
             var parts = row[0].Split(' ');
-            // The rows behind need their topic.
+            // Fill in the route parameters. A topic deletion targets "old", because later rows still need "orders".
             var path = Name()
                 .Replace(
                     parts[2],
@@ -367,7 +368,7 @@ public sealed partial class HttpAuthorizationTests
 
             request.Content = row is [_, _, .., not ['?', ..]] ? new StringContent(row[^1], Encoding.UTF8, type) : null;
             using var response = await http.SendAsync(request);
-            // Records have errors of their own.
+            // Errors for individual records are reported in the body. 40301 means that authorization failed.
             return (await response.Content.ReadAsStringAsync())
                 .Contains("\"error_code\":40301", StringComparison.Ordinal)
                 ? HttpStatusCode.Forbidden
@@ -375,14 +376,14 @@ public sealed partial class HttpAuthorizationTests
         }
     }
 
-    private static void AssertNone(string what, IEnumerable<string> wrong) =>
-        Assert.True(!wrong.Any(), $"{what}:\n{string.Join('\n', wrong)}");
+    private static void AssertNone(string description, IEnumerable<string> violations) =>
+        Assert.True(!violations.Any(), $"{description}:\n{string.Join('\n', violations)}");
 
     private static string GetAllowedUser(string rights) => $"may {rights}";
 
     private static string GetDeniedUser(string rights) => $"denied {rights}";
 
-    /// <summary>One user has these rights alone, and another one all but the last of them.</summary>
+    /// <summary>Creates ACLs for two users: one has only the given permissions, and the other is denied the last one.</summary>
     private static IEnumerable<AclRule> CreateAclRules(string rights)
     {
         var operation = AclOperation.All;
@@ -397,7 +398,7 @@ public sealed partial class HttpAuthorizationTests
         yield return new AclRule(type, NameOf(type), $"User:{GetDeniedUser(rights)}", operation, AclPermission.Deny);
         foreach (var other in new[] { AclResourceType.Topic, AclResourceType.Group, AclResourceType.Cluster })
         {
-            // A right on the whole cluster stands for that on a topic.
+            // A cluster permission can imply the topic permission that is being denied, so do not grant it.
             if (type != AclResourceType.Topic || other != AclResourceType.Cluster)
             {
                 yield return new AclRule(other, NameOf(other), $"User:{GetDeniedUser(rights)}", AclOperation.All);

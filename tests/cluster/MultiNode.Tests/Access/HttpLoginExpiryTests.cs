@@ -13,7 +13,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Requests that go on and on last only as long as their logins hold.</summary>
+/// <summary>Long-running requests end when their login is no longer valid.</summary>
 public sealed class HttpLoginExpiryTests
 {
     private const string Changes = """{"ksql":"SELECT * FROM orders EMIT CHANGES;"}""";
@@ -39,14 +39,14 @@ public sealed class HttpLoginExpiryTests
         using var created = await alice.RequestAsync(node.AddressOf(SqlModule.Port)!, "/ksql", Create);
 
         var records = $"/v3/clusters/{node.ClusterId}/topics/orders/records";
-        using var staying = await alice.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
+        using var aliceStream = await alice.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
         using var changes = await bob.RequestAsync(node.AddressOf(SqlModule.Port)!, "/query", Changes);
         using var events =
             await bob.RequestAsync(node.AddressOf(RestModule.Port)!, records, body: null, accept: "text/event-stream");
         using var rows = await bob.ConnectAsync(
             node.AddressOf(SqlModule.Port)!, $"/ws/query?request={Uri.EscapeDataString(Changes)}");
         using var tab = await bob.OpenConsoleAsync();
-        Task[] open =
+        Task[] bobConnections =
         [
             changes.ReadToEndAsync(timeout.Token),
             events.ReadToEndAsync(timeout.Token),
@@ -55,7 +55,7 @@ public sealed class HttpLoginExpiryTests
         ];
 
         await client.Admin.DeleteScramPasswordAsync("bob");
-        foreach (var connection in open)
+        foreach (var connection in bobConnections)
         {
             Assert.True(await Assert.ThrowsAnyAsync<Exception>(() => connection) is IOException or WebSocketException);
             Assert.False(timeout.IsCancellationRequested);
@@ -65,12 +65,12 @@ public sealed class HttpLoginExpiryTests
         string? line;
         do
         {
-            line = await staying.ReadLineAsync(timeout.Token);
+            line = await aliceStream.ReadLineAsync(timeout.Token);
             Assert.NotNull(line);
         }
         while (!line.Contains("tea", StringComparison.Ordinal));
 
-        // Each ping of the console is served, as a browser's library keeps its connection alive.
+        // Replies to each message with a SignalR ping (2, 0x91, 6) to keep the connection alive, as a browser does.
         async Task ReadAsync(ClientWebSocket socket)
         {
             while ((await socket.ReceiveAsync(new byte[4096], timeout.Token)).MessageType != WebSocketMessageType.Close)
@@ -106,7 +106,7 @@ public sealed class HttpLoginExpiryTests
             return socket;
         }
 
-        /// <summary>The socket by which a tab of the console does all that it does.</summary>
+        /// <summary>Opens the Blazor WebSocket that carries all interaction of a console tab.</summary>
         public async Task<ClientWebSocket> OpenConsoleAsync()
         {
             using var offer =

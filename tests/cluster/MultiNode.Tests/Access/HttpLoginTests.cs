@@ -16,13 +16,13 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Clients of a node's HTTP services log in, and may do what the cluster's rules say.</summary>
+/// <summary>Clients of a node's HTTP services must authenticate, and are subject to the cluster's ACLs.</summary>
 [Trait("Set", "Full")]
 public sealed class HttpLoginTests
 {
     /// <summary>
-    /// A reading and a changing request to each service, the one right that it needs, and the status that a client with
-    /// it gets.
+    /// One read and one write request for each service. Columns: service, method, path, body, required operation,
+    /// resource, and the status that an authorized client receives.
     /// </summary>
     private const string Requests = """
         registry | POST   | /subjects/orders-value/versions      | {"schema":"\"int\""}                | Write    | Topic orders | 200
@@ -68,8 +68,8 @@ public sealed class HttpLoginTests
             return new AclRule(type, name, $"User:user-{index}", Enum.Parse<AclOperation>(row[4]));
         }));
 
-        var found = new List<string>();
-        var wanted = new List<string>();
+        var actual = new List<string>();
+        var expected = new List<string>();
         using var http = new HttpClient { Timeout = Wait.Timeout };
         foreach (var (index, row) in rows.Index())
         {
@@ -98,11 +98,11 @@ public sealed class HttpLoginTests
                 }
             }
 
-            found.Add($"{row[0]} {row[1]} {row[2]}: {string.Join(' ', statuses)}");
-            wanted.Add($"{row[0]} {row[1]} {row[2]}: 401 401 403 {row[6]} {row[6]}");
+            actual.Add($"{row[0]} {row[1]} {row[2]}: {string.Join(' ', statuses)}");
+            expected.Add($"{row[0]} {row[1]} {row[2]}: 401 401 403 {row[6]} {row[6]}");
         }
 
-        Assert.Equal(wanted, found);
+        Assert.Equal(expected, actual);
 
         // A user that may describe connectors but not alter them does not see their passwords.
         const string stopped = """{"name":"copy","initial_state":"STOPPED","config":{"connector.class":"FileStreamSink","topics":"orders","file":"copy.txt","archive.password":"geheim"}}""";
@@ -122,7 +122,7 @@ public sealed class HttpLoginTests
                 StringComparison.Ordinal);
         }
 
-        // A password that was right a moment ago is forgotten with the credential.
+        // Changing a password invalidates the old one, even if it was verified a moment ago.
         await client.Admin.SetScramPasswordAsync("admin", "another secret");
         await cluster.WhenAsync(
             () => GetStatus(node, http, rows[1], "admin:another secret") == HttpStatusCode.OK,
@@ -131,7 +131,7 @@ public sealed class HttpLoginTests
     }
 
     /// <summary>
-    /// Asks again while the service says that it is still starting, which it does behind its listener.
+    /// Retries while the service responds with 503, because its listener opens before the service has started.
     /// </summary>
     private static Task<HttpResponseMessage> RequestAsync(HttpClient http, Func<HttpRequestMessage> request) =>
         Wait.UntilAsync(
@@ -174,7 +174,7 @@ public sealed class HttpLoginTests
         [
             new AclRule(AclResourceType.Topic, "orders", "User:alice", AclOperation.Write),
             new AclRule(AclResourceType.Topic, "orders", "User:carol", AclOperation.Describe),
-            // Without a topic to write to, there would be no producer that could ask the other node.
+            // The producer needs Write on some topic to initialize; otherwise no request would reach the other node.
             new AclRule(AclResourceType.Topic, "others", "User:carol", AclOperation.Write),
             new AclRule(AclResourceType.Topic, "orders", "User:dave", AclOperation.Write, Host: "127.0.0.2"),
         ]);
@@ -182,7 +182,7 @@ public sealed class HttpLoginTests
         await cluster.WhenLeadersServeAsync(1, "orders");
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
-        using var elsewhere = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync })
+        using var httpFromAllowedHost = new HttpClient(new SocketsHttpHandler { ConnectCallback = ConnectFromAsync })
         {
             Timeout = Wait.Timeout,
         };
@@ -194,8 +194,8 @@ public sealed class HttpLoginTests
                 ["rest", "POST", $"/topics/orders/partitions/{partition}", """{"records":[{"value":"MQ=="}]}"""];
             Assert.Equal(HttpStatusCode.OK, GetStatus(cluster[1], http, row, "alice:secret"));
             Assert.Equal(HttpStatusCode.Forbidden, GetStatus(cluster[1], http, row, "carol:secret"));
-            // The rule is for an address. The user's own one counts at both brokers, and not what a header says.
-            Assert.Equal(HttpStatusCode.OK, GetStatus(cluster[1], elsewhere, row, "dave:secret"));
+            // Dave's ACL is limited to one host. Both brokers use his real address and ignore forwarding headers.
+            Assert.Equal(HttpStatusCode.OK, GetStatus(cluster[1], httpFromAllowedHost, row, "dave:secret"));
             Assert.Equal(HttpStatusCode.Forbidden, GetStatus(cluster[1], http, row, "dave:secret"));
         }
     }

@@ -84,9 +84,9 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         Assert.True(
             await CreateDirectory(url, $"ldap.ssl.truststore.location={ldap.Certificates.Authority}")
                 .VerifyAsync("bob", "bob-päss"));
-        using var others = new TestCertificates("Another CA");
+        using var unrelatedCertificates = new TestCertificates("Another CA");
         Assert.False(
-            await CreateDirectory(url, $"ldap.ssl.truststore.location={others.Authority}")
+            await CreateDirectory(url, $"ldap.ssl.truststore.location={unrelatedCertificates.Authority}")
                 .VerifyAsync("bob", "bob-päss"));
         Assert.Contains("the server is not trusted", string.Join('\n', _logs.Messages), StringComparison.Ordinal);
     }
@@ -107,10 +107,10 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     [SkippableFact]
     public async Task The_last_groups_count_for_a_while_when_the_directory_is_away()
     {
-        using var own = new OpenLdap();
-        var groups = CreateDirectory($"ldap.java.naming.provider.url={own.Url}", "ldap.retry.timeout.ms=60000").Groups!;
+        using var server = new OpenLdap();
+        var groups = CreateDirectory($"ldap.java.naming.provider.url={server.Url}", "ldap.retry.timeout.ms=60000").Groups!;
         Assert.True(await groups.ReadAsync(CancellationToken.None));
-        own.Stop();
+        server.Stop();
         Assert.False(await groups.ReadAsync(CancellationToken.None));
         _time.Advance(TimeSpan.FromSeconds(59));
         Assert.False(await groups.ReadAsync(CancellationToken.None));
@@ -123,11 +123,11 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
     public async Task Clients_of_kafka_and_http_have_the_rights_of_their_groups_and_no_more_without_the_directory()
     {
         Skip.IfNot(OpenLdap.IsInstalled, Missing);
-        using var own = new OpenLdap();
+        using var server = new OpenLdap();
         await using var cluster = new InProcessCluster(1) { Modules = NodeModules.All };
         var node = await cluster.StartAsync(1, join: "", more:
         [
-            .. own.Arguments,
+            .. server.Arguments,
             "--rest-listen", "127.0.0.1:0",
             .. Set(
                 "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
@@ -151,8 +151,8 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         await using var bob = ClientOf("bob");
         using var http = new HttpClient { Timeout = Wait.Timeout };
 
-        await UntilAsync(alice, true);
-        Assert.False(await SeesAsync(bob));
+        await UntilVisibilityAsync(alice, sees: true);
+        Assert.False(await CanSeeTopicAsync(bob));
         await Wait.UntilAsync(() => Status("alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Forbidden, Status("bob:bob-päss"));
         Assert.Equal(
@@ -165,17 +165,19 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         Assert.Contains(
             "deny Group:guests all", (await ExplainAccessAsync("bob")).Checks[0].Reason, StringComparison.Ordinal);
 
-        own.Stop();
-        await UntilAsync(alice, false);
-        Assert.False(await SeesAsync(bob));
+        // While the directory is down, group membership is unknown, so only super users have access.
+        server.Stop();
+        await UntilVisibilityAsync(alice, sees: false);
+        Assert.False(await CanSeeTopicAsync(bob));
         Assert.Equal(HttpStatusCode.OK, Status("admin:of the cluster"));
-        var away = await ExplainAccessAsync("alice");
-        Assert.Equal((false, 0), (away.IsAllowed, away.Fixes.Count));
-        Assert.Contains(away.Notes, note => note.Contains("cannot read its directory", StringComparison.Ordinal));
+        var duringOutage = await ExplainAccessAsync("alice");
+        Assert.Equal((false, 0), (duringOutage.IsAllowed, duringOutage.Fixes.Count));
+        Assert.Contains(duringOutage.Notes, note => note.Contains("cannot read its directory", StringComparison.Ordinal));
 
-        own.Start(("guests", ["alice"]));
-        await UntilAsync(bob, true);
-        Assert.False(await SeesAsync(alice));
+        // The directory returns with alice instead of bob in the denied group.
+        server.Start(("guests", ["alice"]));
+        await UntilVisibilityAsync(bob, sees: true);
+        Assert.False(await CanSeeTopicAsync(alice));
 
         MilenaClient ClientOf(string user) => MilenaClient.Connect(
             cluster.BootstrapServers,
@@ -184,11 +186,11 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
                 Security = new() { Sasl = new() { Mechanism = "PLAIN", User = user, Password = $"{user}-päss" } },
             });
 
-        static async Task<bool> SeesAsync(MilenaClient client) =>
+        static async Task<bool> CanSeeTopicAsync(MilenaClient client) =>
             (await client.Admin.DescribeTopicsAsync(["orders"])).Values.ContainsKey("orders");
 
-        static Task UntilAsync(MilenaClient client, bool sees) =>
-            Wait.UntilAsync(async () => await SeesAsync(client) == sees, () => $"seeing the topic is {sees}");
+        static Task UntilVisibilityAsync(MilenaClient client, bool sees) =>
+            Wait.UntilAsync(async () => await CanSeeTopicAsync(client) == sees, () => $"seeing the topic is {sees}");
 
         Task<AccessResult> ExplainAccessAsync(string user) =>
             AccessExplainer.RequestAsync(admin.Admin, new AccessQuery(user, Produces: false, "orders"));

@@ -7,8 +7,8 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests.Access;
 
 /// <summary>
-/// An OpenLDAP server of a test's own, on two free ports of 127.0.0.1. Each user's password is its name with "-päss"
-/// behind it.
+/// A private OpenLDAP server for a test, on two free ports of 127.0.0.1. Each password is the user name followed by
+/// "-päss".
 /// </summary>
 public sealed class OpenLdap : IDisposable
 {
@@ -27,7 +27,7 @@ public sealed class OpenLdap : IDisposable
         }
     }
 
-    /// <summary>CI installs it, so there its tests fail without it, and are not skipped.</summary>
+    /// <summary>Always true in CI, so that a missing slapd fails the tests there instead of skipping them.</summary>
     public static bool IsInstalled => File.Exists(Program) || Environment.GetEnvironmentVariable("CI") is not null;
 
     public TestCertificates Certificates { get; } = new();
@@ -36,7 +36,7 @@ public sealed class OpenLdap : IDisposable
 
     public string TlsUrl => $"ldaps://127.0.0.1:{_port + 1}/dc=example";
 
-    /// <summary>What a node needs for this directory, as arguments. Later arguments override them.</summary>
+    /// <summary>The arguments that make a node use this directory. Later arguments override them.</summary>
     public string[] Arguments =>
     [
         "--set", $"ldap.java.naming.provider.url={Url}",
@@ -52,7 +52,7 @@ public sealed class OpenLdap : IDisposable
     {
         Stop();
         var identity = Certificates.IssueFile("ldap.pem", "CN=ldap");
-        // It takes an empty password as Active Directory does, and gives no more than two entries at once.
+        // The server accepts an empty password, as Active Directory does, and returns at most two entries at a time.
         var settings = Certificates.Write("slapd.conf", $"""
             include /etc/ldap/schema/core.schema
             include /etc/ldap/schema/cosine.schema
@@ -74,13 +74,13 @@ public sealed class OpenLdap : IDisposable
             "dn: dc=example\nobjectClass: domain\ndc: example",
             "dn: ou=users,dc=example\nobjectClass: organizationalUnit\nou: users",
             "dn: ou=groups,dc=example\nobjectClass: organizationalUnit\nou: groups",
-            .. Users.Select(user => $"dn: {NameOf(user)}\nobjectClass: inetOrgPerson\nuid: {user}\ncn: x\nsn: x\n"
+            .. Users.Select(user => $"dn: {GetDistinguishedName(user)}\nobjectClass: inetOrgPerson\nuid: {user}\ncn: x\nsn: x\n"
                 + $"userPassword:: {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}-päss"))}"
                 + string.Concat(groups.Where(group => group.Members.Contains(user))
                     .Select(group => $"\nseeAlso: cn={group.Name},ou=groups,dc=example"))),
             .. groups.Select(
                 group => $"dn: cn={group.Name},ou=groups,dc=example\nobjectClass: groupOfNames\ncn: {group.Name}"
-                    + string.Concat(group.Members.Select(user => $"\nmember: {NameOf(user)}"))),
+                    + string.Concat(group.Members.Select(user => $"\nmember: {GetDistinguishedName(user)}"))),
         ];
         PostgreSqlServer.Run(
             Program, "-T", "add", "-q", "-f", settings, "-l",
@@ -89,7 +89,7 @@ public sealed class OpenLdap : IDisposable
             Program, ["-d", "0", "-f", settings, "-h", $"ldap://127.0.0.1:{_port} ldaps://127.0.0.1:{_port + 1}"]);
         Wait.Until(() => Listens(_port) && Listens(_port + 1), () => "slapd listens");
 
-        static string NameOf(string user) =>
+        static string GetDistinguishedName(string user) =>
             $"uid={user.Replace(",", @"\,", StringComparison.Ordinal)},ou=users,dc=example";
     }
 

@@ -13,7 +13,11 @@ using Npgsql;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>The port for PostgreSQL's clients has the logins, TLS, rights and audit of SQL's HTTP port.</summary>
+/// <summary>The PostgreSQL port uses the same authentication, TLS, ACLs and auditing as the SQL HTTP port.</summary>
+/// <remarks>
+/// SQLSTATE codes: 28P01 invalid password, 28000 invalid authorization, 42P01 undefined table, 42501 insufficient
+/// privilege.
+/// </remarks>
 [Trait("Set", "Full")]
 public sealed class PostgresLoginTests : IDisposable
 {
@@ -69,10 +73,12 @@ public sealed class PostgresLoginTests : IDisposable
             Assert.Equal((denied, "42501"), (denied, await RequestAsync(alice, denied)));
         }
 
+        // Deleting the credential also invalidates the open connection.
         await client.Admin.DeleteScramPasswordAsync("alice", ScramMechanism.Sha256);
         await node.WhenAsync(image => image.Access.Users.Count == 1);
         Assert.Equal("28000", await RequestAsync(alice, "SELECT 1"));
 
+        // The audit topic records the failed logins and the denials.
         await node.WhenAsync(image => image.FindTopic("audit") is not null);
         Assert.Null(
             await RequestAsync(

@@ -9,7 +9,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>What requests take of their clients' quotas, and what clients hear that have used them up.</summary>
+/// <summary>Tests how requests count against client quotas, and the responses when a quota is exceeded.</summary>
 public sealed class QuotaTests : IDisposable
 {
     private const string Topic = "topic";
@@ -55,7 +55,7 @@ public sealed class QuotaTests : IDisposable
     public async Task Topics_beyond_the_quota_are_refused_to_clients_that_know_the_error_and_cost_others_a_pause()
     {
         var (_, strict) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 7, Create("a", "b"));
-        // There is no controller that could make the first one.
+        // Topic "a" passes the quota check, and then fails because the test broker has no controller.
         Assert.Equal([("a", ErrorCode.NotController), ("b", ErrorCode.ThrottlingQuotaExceeded)], Errors(strict!));
         Assert.InRange(strict!.ThrottleTimeMs, 1, 89_000);
         var (client, old) = await RequestAsync<CreateTopicsResponse>(Alice, ApiKey.CreateTopics, 5, Create("c"));

@@ -24,8 +24,8 @@ public sealed class SambaDomain : IDisposable
     public string ClearTextUrl => $"ldap://127.0.0.1:{_port}";
 
     /// <summary>
-    /// What a node needs for this directory: the example of <c>docs/operate/roles.md</c>, with this server's address
-    /// and authority.
+    /// The node settings for this directory: the example in <c>docs/operate/roles.md</c>, with this server's address
+    /// and certificate authority.
     /// </summary>
     public string[] Settings
     {

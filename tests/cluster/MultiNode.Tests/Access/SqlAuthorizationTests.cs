@@ -10,7 +10,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Two users of SQL: each has the rights on topics that it has as a Kafka client.</summary>
+/// <summary>A SQL user has the same topic permissions as it has as a Kafka client.</summary>
 public sealed class SqlAuthorizationTests
 {
     [Fact]
@@ -35,17 +35,17 @@ public sealed class SqlAuthorizationTests
             new AclRule(AclResourceType.Topic, "LARGE", "User:alice", AclOperation.Create),
             new AclRule(AclResourceType.Topic, "LARGE", "User:alice", AclOperation.Write),
             new AclRule(AclResourceType.Topic, "LARGE", "User:bob", AclOperation.Read),
-            // It opens no topic.
+            // Describe on the cluster must not grant access to any topic.
             new AclRule(AclResourceType.Cluster, "kafka-cluster", "User:bob", AclOperation.Describe),
         ]);
         using var http = new HttpClient { Timeout = Wait.Timeout };
 
-        await AllowedAsync(
+        await AssertAllowedAsync(
             "alice",
             "ksql",
             "CREATE STREAM orders (id INT, pieces INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO');");
         var created =
-            await AllowedAsync("alice", "ksql", "CREATE STREAM large AS SELECT * FROM orders WHERE pieces > 10;");
+            await AssertAllowedAsync("alice", "ksql", "CREATE STREAM large AS SELECT * FROM orders WHERE pieces > 10;");
 
         foreach (var query
             in new[]
@@ -57,7 +57,7 @@ public sealed class SqlAuthorizationTests
         {
             Assert.Equal(
                 "403 40301 Authorization denied to Read on the topic of ORDERS",
-                await RejectedAsync("bob", "query", query));
+                await GetErrorAsync("bob", "query", query));
         }
 
         var id = (string)JsonNode.Parse(created)![0]!["commandStatus"]!["queryId"]!;
@@ -65,31 +65,31 @@ public sealed class SqlAuthorizationTests
         {
             Assert.Equal(
                 "403 40301 Authorization denied to Write on topic(s): [LARGE]",
-                await RejectedAsync("bob", "ksql", change));
+                await GetErrorAsync("bob", "ksql", change));
         }
 
         Assert.Equal(
             "403 40301 Authorization denied to Read on topic(s): [orders]",
-            await RejectedAsync("bob", "query", "PRINT orders;"));
+            await GetErrorAsync("bob", "query", "PRINT orders;"));
         Assert.Equal(
             "403 40301 Authorization denied to Write on the topic of ORDERS",
-            await RejectedAsync("bob", "ksql", "INSERT INTO orders VALUES (1, 1);"));
+            await GetErrorAsync("bob", "ksql", "INSERT INTO orders VALUES (1, 1);"));
         Assert.Equal(
             "403 40301 Authorization denied to Read on topic(s): [LARGE]",
-            await RejectedAsync("alice", "query", "SELECT * FROM large;"));
-        Assert.Equal("400 40001", (await RejectedAsync("bob", "ksql", "DESCRIBE orders;"))[..9]);
-        Assert.Equal(["LARGE"], await NamesAsync("bob", "SHOW STREAMS;", "streams"));
-        Assert.Equal(["LARGE"], await NamesAsync("bob", "SHOW TOPICS;", "topics"));
-        Assert.Equal(["LARGE", "ORDERS"], await NamesAsync("alice", "SHOW STREAMS;", "streams"));
+            await GetErrorAsync("alice", "query", "SELECT * FROM large;"));
+        Assert.Equal("400 40001", (await GetErrorAsync("bob", "ksql", "DESCRIBE orders;"))[..9]);
+        Assert.Equal(["LARGE"], await ListNamesAsync("bob", "SHOW STREAMS;", "streams"));
+        Assert.Equal(["LARGE"], await ListNamesAsync("bob", "SHOW TOPICS;", "topics"));
+        Assert.Equal(["LARGE", "ORDERS"], await ListNamesAsync("alice", "SHOW STREAMS;", "streams"));
 
-        // The query has the rights of the service, and bob those on its results.
-        await AllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (1, 5); INSERT INTO orders VALUES (2, 50);");
+        // The persistent query runs with the service's permissions. Bob needs permission only on its output topic.
+        await AssertAllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (1, 5); INSERT INTO orders VALUES (2, 50);");
         Assert.Contains(
             "[2,50]",
-            await AllowedAsync("bob", "query", "SELECT * FROM large EMIT CHANGES LIMIT 1;"),
+            await AssertAllowedAsync("bob", "query", "SELECT * FROM large EMIT CHANGES LIMIT 1;"),
             StringComparison.Ordinal);
 
-        // A reader that goes on loses its rows with its right.
+        // A running push query fails once its user loses the Read permission.
         using var reading =
             new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "query-stream"));
         reading.Headers.Authorization = new AuthenticationHeaderValue(
@@ -102,8 +102,8 @@ public sealed class SqlAuthorizationTests
         await client.Admin.DeleteAclsAsync([new AclFilter(AclResourceType.Topic, "LARGE", Principal: "User:bob")]);
         Assert.Equal(
             "403 40301 Authorization denied to Read on the topic of LARGE",
-            await RejectedAsync("bob", "query", "SELECT * FROM large;"));
-        await AllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (3, 500);");
+            await GetErrorAsync("bob", "query", "SELECT * FROM large;"));
+        await AssertAllowedAsync("alice", "ksql", "INSERT INTO orders VALUES (3, 500);");
         Assert.Contains(
             "Authorization denied to Read on topic(s): [LARGE]",
             await lines.ReadLineAsync().InTime(),
@@ -127,22 +127,22 @@ public sealed class SqlAuthorizationTests
             return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
         }
 
-        async Task<string> AllowedAsync(string user, string path, string sql)
+        async Task<string> AssertAllowedAsync(string user, string path, string sql)
         {
             var (status, text) = await QueryAsync(user, path, sql);
             Assert.True(status == 200, $"{user} asks {sql} and hears {status} {text}");
             return text;
         }
 
-        async Task<string> RejectedAsync(string user, string path, string sql)
+        async Task<string> GetErrorAsync(string user, string path, string sql)
         {
             var (status, text) = await QueryAsync(user, path, sql);
             var error = JsonNode.Parse(text)!;
             return $"{status} {error["error_code"]} {error["message"]}";
         }
 
-        async Task<IEnumerable<string>> NamesAsync(string user, string sql, string list) =>
-            JsonNode.Parse(await AllowedAsync(user, "ksql", sql))![0]![list]!.AsArray()
+        async Task<IEnumerable<string>> ListNamesAsync(string user, string sql, string list) =>
+            JsonNode.Parse(await AssertAllowedAsync(user, "ksql", sql))![0]![list]!.AsArray()
                 .Select(item => (string)item!["name"]!);
     }
 }

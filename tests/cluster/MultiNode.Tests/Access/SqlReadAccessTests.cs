@@ -91,6 +91,7 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         await _node.WhenAsync(image => image.Access.Rules.Count == 2);
         await RunAsync(_admin, "INSERT INTO pay VALUES ('afterwards')");
 
+        // SQLSTATE 42501 is "insufficient privilege".
         foreach (var read in reads)
         {
             Assert.Equal(
@@ -111,6 +112,7 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
     [Fact]
     public async Task No_error_names_what_its_reader_may_not_see()
     {
+        // The name MERGER must stay hidden from bob. In the templates below, # stands for a stream name.
         await CreateStreamAsync("wages", "MERGER-wages");
         await CreateStreamAsync("merger", "MERGER");
         await CreateStreamAsync("payouts", "payouts");
@@ -119,7 +121,7 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         await RunAsync(_admin, "INSERT INTO merger WITH (QUERY_ID='FEED') SELECT * FROM wages EMIT CHANGES");
         await _client.Admin.CreateAclsAsync([new(AclResourceType.Topic, "merger", "User:bob", AclOperation.Read)]);
         await _node.WhenAsync(image => image.Access.Rules.Count == 2);
-        string[] forms =
+        string[] templates =
         [
             "SELECT * FROM #",
             "SELECT * FROM # EMIT CHANGES",
@@ -134,8 +136,8 @@ public sealed class SqlReadAccessTests : IAsyncLifetime
         ];
         string[] statements =
         [
-            .. forms.Select(form => form.Replace("#", "wages", StringComparison.Ordinal)),
-            .. forms.Select(form => form.Replace("#", "`merger`", StringComparison.Ordinal)),
+            .. templates.Select(form => form.Replace("#", "wages", StringComparison.Ordinal)),
+            .. templates.Select(form => form.Replace("#", "`merger`", StringComparison.Ordinal)),
             "PRINT 'merger'",
             "DROP STREAM pay",
             "DROP STREAM payouts",

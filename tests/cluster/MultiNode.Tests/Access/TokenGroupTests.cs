@@ -25,8 +25,8 @@ public sealed class TokenGroupTests : IDisposable
     }
 
     /// <remarks>
-    /// All tokens are of one user, so that a client that the proxy keeps for one of them would show in the responses
-    /// for the next.
+    /// All tokens belong to the same user. If the proxy reused one token's cached client for another token, the
+    /// responses would be wrong.
     /// </remarks>
     [Fact]
     public async Task The_groups_of_a_token_count_at_the_broker_of_another_node_and_for_that_token_only()
@@ -63,7 +63,7 @@ public sealed class TokenGroupTests : IDisposable
         [
             new(AclResourceType.Topic, "orders", "Group:/eu/sales", AclOperation.Write),
             new(AclResourceType.Topic, "orders", "Group:guests", AclOperation.Write, AclPermission.Deny),
-            // Without a topic to write to, there would be no producer that could ask the other node.
+            // The producer needs Write on some topic to initialize; otherwise no request would reach the other node.
             new(AclResourceType.Topic, "others", "User:alice", AclOperation.Write),
         ])).ThrowIfFailed();
         await Task.WhenAll(new[] { 1, 2 }.Select(id => cluster[id].WhenAsync(image => image.Access.Rules.Count == 3)));

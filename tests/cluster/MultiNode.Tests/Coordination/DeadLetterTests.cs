@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
-/// <summary>A record that a share group gives up is archived only when its dead-letter topic has it.</summary>
+/// <summary>A share group archives a failed record only after writing it to the dead-letter topic.</summary>
 [Trait("Set", "Full")]
 public sealed class DeadLetterTests : IAsyncLifetime
 {
@@ -50,17 +50,17 @@ public sealed class DeadLetterTests : IAsyncLifetime
     {
         _cluster.CreateTopic(1, "probe", 1);
         await _client.SendAsync(Jobs, "key", "bad", cancellation: Cancellation);
-        await ReserveAsync(long.MaxValue / 4, ErrorCode.KafkaStorageError);
+        await SetDiskReserveAsync(long.MaxValue / 4, ErrorCode.KafkaStorageError);
         await using var consumer = CreateConsumer();
         await RejectAsync(consumer, [await consumer.NextAsync(Cancellation)]);
 
-        var again = await consumer.NextAsync(Cancellation);
-        Assert.Equal(("bad", 2), (again.Value, again.DeliveryCount));
-        await ReserveAsync(0, ErrorCode.None);
-        await RejectAsync(consumer, [again]);
+        var redelivered = await consumer.NextAsync(Cancellation);
+        Assert.Equal(("bad", 2), (redelivered.Value, redelivered.DeliveryCount));
+        await SetDiskReserveAsync(0, ErrorCode.None);
+        await RejectAsync(consumer, [redelivered]);
         Assert.Equal(["bad"], await ReadDeadLettersAsync(1));
 
-        Task ReserveAsync(long bytes, ErrorCode response)
+        Task SetDiskReserveAsync(long bytes, ErrorCode response)
         {
             Assert.Equal(ErrorCode.None, _cluster.ConfigureBroker(1, null, "milena.disk.reserve.bytes", $"{bytes}"));
             return Wait.UntilAsync(() => _cluster.Produce(1, "probe") == response, () => $"producers get {response}");
@@ -85,11 +85,11 @@ public sealed class DeadLetterTests : IAsyncLifetime
         }
 
         await RejectAsync(consumer, records);
-        var again = await consumer.NextAsync(Cancellation);
-        Assert.Equal(values[2], again.Value);
+        var redelivered = await consumer.NextAsync(Cancellation);
+        Assert.Equal(values[2], redelivered.Value);
         await SetAsync(ConfigResource.Topic(Queue), "max.message.bytes", "5000");
-        await RejectAsync(consumer, [again]);
-        // The replica takes up its new limit a moment after the broker has.
+        await RejectAsync(consumer, [redelivered]);
+        // The replica applies the new limit slightly later than the broker, so keep rejecting redeliveries.
         var fetching = RejectAllAsync();
         Assert.Equal(values, await ReadDeadLettersAsync(3));
         await _timeout.CancelAsync();

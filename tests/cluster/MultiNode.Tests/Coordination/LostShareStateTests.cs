@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
-/// <summary>A share group and its states lie in two logs, of which a power cut may take back different parts.</summary>
+/// <summary>A share group and its state are stored in two logs, which can lose different writes in a power failure.</summary>
 public sealed class LostShareStateTests
 {
     private const string Jobs = "jobs";

@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Coordination;
 
-/// <summary>A coordinator whose broker has not heard yet that a name belongs to another topic.</summary>
+/// <summary>Tests a group coordinator whose broker has not yet learned that a topic was deleted and recreated.</summary>
 [Trait("Set", "Full")]
 public sealed class RecreatedTopicOffsetTests
 {
@@ -22,11 +22,12 @@ public sealed class RecreatedTopicOffsetTests
         Create(Topic, broker: 1);
         await Wait.UntilAsync(() => Commit(100) == ErrorCode.None, () => "the former topic has an offset");
 
+        // Block metadata updates on node 2 while the topic is recreated.
         using var mayApply = new ManualResetEventSlim();
-        var heldUp = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var metadataBlocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         coordinator.Metadata.Observe(change =>
         {
-            if (change.Image.FindTopic("the-last-that-node-2-hears-of") is not null && heldUp.TrySetResult())
+            if (change.Image.FindTopic("the-last-that-node-2-hears-of") is not null && metadataBlocked.TrySetResult())
             {
                 mayApply.Wait();
             }
@@ -35,7 +36,7 @@ public sealed class RecreatedTopicOffsetTests
         try
         {
             Create("the-last-that-node-2-hears-of", broker: 1);
-            await heldUp.Task.InTime();
+            await metadataBlocked.Task.InTime();
             cluster.Ask<DeleteTopicsResponse>(
                 1, ApiKey.DeleteTopics, 5, new DeleteTopicsRequest { TopicNames = [Topic], TimeoutMs = 30_000 });
             Create(Topic, broker: 1);

@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Coordination;
 
 /// <summary>
-/// Transactions go on, and stay whole, while the nodes of their coordinator and partitions are killed.
+/// Transactions continue and remain atomic while the nodes that host their coordinator and partitions are killed.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class TransactionFailoverTests
@@ -59,8 +59,8 @@ public sealed class TransactionFailoverTests
     }
 
     /// <summary>
-    /// Starts a node until all replicas are in sync again. As under a service manager, one that ends by itself to
-    /// restart is started once more.
+    /// Starts a node and waits until all replicas are in sync. If the node exits to request a restart, starts it
+    /// again, as a service manager would.
     /// </summary>
     private static async Task StartAgainAsync(InProcessCluster cluster, int id)
     {
@@ -87,7 +87,7 @@ public sealed class TransactionFailoverTests
             {
                 try
                 {
-                    // Nodes that were started again listen elsewhere.
+                    // Restarted nodes listen on new ports, so read the bootstrap servers again.
                     producer ??= StartProducer(cluster.BootstrapServers);
                     producer.BeginTransaction();
                     for (var partition = 0; partition < Partitions; partition++)
@@ -106,7 +106,7 @@ public sealed class TransactionFailoverTests
                 catch (KafkaException e)
                     when (e is KafkaTxnRequiresAbortException || e.Error.IsFatal || producer is null)
                 {
-                    // As applications do: the next one takes over the transactional id.
+                    // Replace the producer, as an application would. The new one takes over the transactional id.
                     producer?.Dispose();
                     producer = null;
                 }
@@ -127,7 +127,7 @@ public sealed class TransactionFailoverTests
         }
         catch (KafkaException)
         {
-            // The coordinator has ended the transaction already, and the producer with it.
+            // The coordinator has already ended the transaction and fenced the producer.
             return false;
         }
     }
@@ -173,7 +173,7 @@ public sealed class TransactionFailoverTests
         }
     }
 
-    /// <summary>The numbers that a consumer of committed records finds in each partition, in their order.</summary>
+    /// <summary>Returns the values that a read_committed consumer reads from each partition, in order.</summary>
     private static List<List<int>> Read(string servers)
     {
         using var consumer = new ConsumerBuilder<Ignore, int>(new ConsumerConfig
@@ -184,7 +184,7 @@ public sealed class TransactionFailoverTests
             IsolationLevel = IsolationLevel.ReadCommitted,
             EnablePartitionEof = true,
         }).Build();
-        // It follows the last transaction, so that all before it have reached their partitions when it is read.
+        // Commit a sentinel value (-1) to each partition. Once it is read, all earlier transactions have arrived.
         var read = Enumerable.Range(0, Partitions).Select(_ => new List<int>()).ToList();
         using (var last = StartProducer(servers))
         {

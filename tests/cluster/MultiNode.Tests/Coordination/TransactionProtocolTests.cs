@@ -6,8 +6,8 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Coordination;
 
 /// <summary>
-/// What clients of both versions of the protocol are served, and what administrators see. The client of the other tests
-/// speaks the first one.
+/// Tests both versions of the transaction protocol, and the admin APIs, with raw requests. The client library in the
+/// other tests uses only version 1.
 /// </summary>
 public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : IClassFixture<TransactionTests.Nodes>
 {
@@ -27,7 +27,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
             (ErrorCode.None, producer.Id, producer.Epoch + 1),
             (committed.ErrorCode, committed.ProducerId, committed.ProducerEpoch));
         await nodes.Cluster.WhenAsync(() => Describe(producer).TransactionState == "CompleteCommit");
-        // The response was lost, and the client asks again; a record of its last transaction comes late.
+        // Simulate a retry after a lost EndTxn response, then a late record from the completed transaction.
         Assert.Equal(
             (ErrorCode.None, committed.ProducerEpoch),
             (EndTransaction(producer, commit: true).ErrorCode, EndTransaction(producer, commit: true).ProducerEpoch));

@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Coordination;
 
 /// <summary>
-/// Transactions as producers on librdkafka use them, on a cluster of three whose partitions lead on different nodes.
+/// Tests librdkafka transactions on a three-node cluster whose partition leaders are on different nodes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixture<TransactionTests.Nodes>
@@ -45,7 +45,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
             EnablePartitionEof = true,
         };
 
-        /// <summary>All that a consumer finds in a topic, in order of value.</summary>
+        /// <summary>Reads a whole topic, and returns its values sorted and separated by spaces.</summary>
         public string Read(string topic, IsolationLevel isolation = IsolationLevel.ReadCommitted)
         {
             using var consumer = new ConsumerBuilder<Ignore, string>(Consumer("readers", isolation)).Build();
@@ -146,7 +146,7 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
 
         Copy("copied-");
         producer.CommitTransaction(Wait.Timeout);
-        // The records, and behind them the marker or not: the position of a consumer says which.
+        // The committed offset is past the record. Depending on the consumer's position, it is also past the marker.
         Assert.All(consumer.Committed(Wait.Timeout), partition => Assert.True(partition.Offset >= 1, $"{partition}"));
         await nodes.WhenCommitIsCompleteAsync($"copier-{source}");
         Assert.Equal("copied-r0 copied-r1 copied-r2", nodes.Read(target));

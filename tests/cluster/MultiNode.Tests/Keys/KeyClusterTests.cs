@@ -9,7 +9,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Keys;
 
-/// <summary>Reads and versions by key, against a model, while a partition changes its leader and its brokers.</summary>
+/// <summary>Checks key reads and key versions against a reference model during leader changes and reassignments.</summary>
 [Trait("Set", "Full")]
 public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture<KeyClusterTests.Nodes>
 {
@@ -87,7 +87,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         await model.WriteAsync(client);
         await model.CheckAsync(client);
 
-        // The third leader needs what both others have copied.
+        // The third leader must read segments that the first two leaders uploaded.
         await WhenAllIsTieredAsync(2, model);
         await MoveAsync(client, model, 3);
         await model.CheckAsync(client);
@@ -103,7 +103,7 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         for (var round = 0; round < 20; round++)
         {
             var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "event");
-            // As retention does, and unlike DeleteRecords, it does not wait for the followers.
+            // Advance the log start as retention does: unlike DeleteRecords, without waiting for the followers.
             var moved = new TaskCompletionSource<(ErrorCode, long)>(TaskCreationOptions.RunContinuationsAsynchronously);
             Cluster[1].Replicas.Find(partition)!.Actor.Tell(
                 new ReplicaActor.MoveLogStart(version + 1, moved), ActorRefs.NoSender);
@@ -124,26 +124,26 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         {
             Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new()] }],
         }).Topics[0].Partitions[0].LeaderId;
-        var (old, next) = controller == 1 ? (2, 1) : (1, controller);
+        var (oldLeader, newLeader) = controller == 1 ? (2, 1) : (1, controller);
         var model = new KeyModel($"deposed-{writer}", seed: 5);
-        await using var client = Cluster[next].CreateClient();
-        await CreateAsync(client, model, [old, next]);
+        await using var client = Cluster[newLeader].CreateClient();
+        await CreateAsync(client, model, [oldLeader, newLeader]);
         var version = await client.Keys.AppendAsync(model.Topic, "key", KeyVersion.None, "old");
-        var topicId = Cluster[next].Metadata.Current.FindTopic(model.Topic)!.Id;
+        var topicId = Cluster[newLeader].Metadata.Current.FindTopic(model.Topic)!.Id;
 
-        // A client may send to any broker, and the held one would not respond. So these requests name their node.
-        using var hold = new MetadataHold(Cluster[old]);
+        // A client could pick the blocked broker, which would not respond, so send each request to a specific node.
+        using var hold = new MetadataHold(Cluster[oldLeader]);
         Cluster.CreateTopic(
-            next,
+            newLeader,
             new()
             {
                 Name = $"held-{writer}",
                 NumPartitions = -1,
                 ReplicationFactor = -1,
-                Assignments = [new() { BrokerIds = [next] }],
+                Assignments = [new() { BrokerIds = [newLeader] }],
             });
         await hold.Began.InTime();
-        Assert.Equal(ErrorCode.None, Cluster.Reassign(next, model.Topic, next));
+        Assert.Equal(ErrorCode.None, Cluster.Reassign(newLeader, model.Topic, newLeader));
         var key = "key"u8.ToArray();
         using var batch = new RecordBatchBuilder();
         batch.Add(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), key, "new"u8.ToArray());
@@ -154,18 +154,18 @@ public sealed class KeyClusterTests(KeyClusterTests.Nodes nodes) : IClassFixture
         };
         await Wait.UntilAsync(
             () => ErrorCode.None == (writer == "plain"
-                ? Cluster.Produce(next, model.Topic, batch: batch.Build())
-                : Cluster.Ask<AppendToKeysResponse>(next, ApiKey.AppendToKeys, 0, append).Results[0].ErrorCode),
+                ? Cluster.Produce(newLeader, model.Topic, batch: batch.Build())
+                : Cluster.Ask<AppendToKeysResponse>(newLeader, ApiKey.AppendToKeys, 0, append).Results[0].ErrorCode),
             () => "the new leader acknowledges an append");
 
         var read = Cluster.Ask<ReadKeyResponse>(
-            old, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = key });
+            oldLeader, ApiKey.ReadKey, 0, new ReadKeyRequest { TopicId = topicId, Key = key });
         Assert.True(
             read.ErrorCode != ErrorCode.None,
             $"The old leader returns version {read.Version} after a newer one was acknowledged.");
     }
 
-    /// <param name="replicas">Of each partition, with its leader first.</param>
+    /// <param name="replicas">The replica assignment of each partition, with the leader first.</param>
     private async Task CreateAsync(MilenaClient client, KeyModel model, params int[][] replicas)
     {
         (await client.Admin.CreateTopicsAsync(

@@ -6,7 +6,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>Akka's connections between two nodes, on a machine that has too much to do.</summary>
+/// <summary>Tests Akka connections between two nodes on an overloaded machine.</summary>
 /// <remarks>Runs alone: its 80 actor systems and its busy threads would starve the nodes of other tests.</remarks>
 [Trait("Set", "Full")]
 [Collection(nameof(AkkaConnectionTests))]
@@ -19,8 +19,8 @@ public sealed class AkkaConnectionTests
     private static readonly TimeSpan BusyTime = TimeSpan.FromSeconds(2);
 
     /// <remarks>
-    /// With Akka's own setting for passive connections a pair is left that never hears of each other again, in 5 of 12
-    /// runs. Chance decides which attempts come to nothing, so a single run that passes says little.
+    /// With Akka's default for passive connections, some pair stays disconnected permanently in 5 of 12 runs. Which
+    /// connection attempts fail is random, so a single passing run proves little.
     /// </remarks>
     [Fact]
     public async Task Two_nodes_whose_first_attempts_to_connect_come_to_nothing_find_each_other_when_the_machine_has_time()
@@ -34,10 +34,10 @@ public sealed class AkkaConnectionTests
             var spinning = Enumerable.Range(0, 2 * Environment.ProcessorCount)
                 .Select(_ => Task.Factory.StartNew(() => Spin(busy.Token), TaskCreationOptions.LongRunning)).ToList();
             // Both systems of each pair connect to each other at the same time.
-            var heard = await Task.WhenAll(
+            var reachable = await Task.WhenAll(
                 systems.Select((system, index) => Task.Run(() => CanReachAsync(system, addresses[index ^ 1]))));
             await Task.WhenAll(spinning);
-            Assert.DoesNotContain(false, heard);
+            Assert.DoesNotContain(false, reachable);
         }
         finally
         {
@@ -63,8 +63,8 @@ public sealed class AkkaConnectionTests
 
     private static async Task<bool> CanReachAsync(ActorSystem system, Address other)
     {
-        var began = Stopwatch.StartNew();
-        while (began.Elapsed < Wait.Timeout)
+        var stopwatch = Stopwatch.StartNew();
+        while (stopwatch.Elapsed < Wait.Timeout)
         {
             try
             {
@@ -73,7 +73,7 @@ public sealed class AkkaConnectionTests
             }
             catch (AskTimeoutException)
             {
-                // Not yet.
+                // The systems are not connected yet. Retry.
             }
         }
 

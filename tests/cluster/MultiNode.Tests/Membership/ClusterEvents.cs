@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>Waits for what one node sees of its Akka cluster.</summary>
+/// <summary>Waits for conditions on one node's view of its Akka cluster.</summary>
 internal static class ClusterEvents
 {
     public static Task WhenUpAsync(this Cluster cluster, Cluster other) =>
@@ -14,7 +14,7 @@ internal static class ClusterEvents
     public static bool HasUp(this ClusterEvent.CurrentClusterState state, Cluster other) =>
         state.Members.Any(member => member.Address == other.SelfAddress && member.Status == MemberStatus.Up);
 
-    /// <summary>Completes with the first state that is as expected, be it the present one.</summary>
+    /// <summary>Completes with the first state that matches the predicate, which may be the current state.</summary>
     public static Task<ClusterEvent.CurrentClusterState> WhenAsync(
         this Cluster cluster, Func<ClusterEvent.CurrentClusterState, bool> isExpected,
         [CallerArgumentExpression(nameof(isExpected))] string? expected = null)

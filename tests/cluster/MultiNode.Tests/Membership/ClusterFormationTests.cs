@@ -9,7 +9,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>How nodes become a cluster, and stay one.</summary>
+/// <summary>Tests how nodes form a cluster and rejoin it.</summary>
 [Trait("Set", "Full")]
 public sealed class ClusterFormationTests
 {
@@ -44,7 +44,8 @@ public sealed class ClusterFormationTests
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
         await cluster.StopAsync(3);
-        // Of no topic: the node sets it aside, and says so, when it has registered and has no replicas yet.
+        // This folder belongs to no topic. The node moves it aside and logs that after registering, but before it
+        // has any replicas. The test uses the log message to down the node at that moment.
         Directory.CreateDirectory(Path.Combine(cluster.FolderOf(3), "unknown-0"));
         var address = NodeAddress.Of("127.0.0.1", cluster.ClusterPortOf(3));
         var logs = new CapturedLogs
@@ -105,7 +106,7 @@ public sealed class ClusterFormationTests
     public async Task Two_of_three_nodes_that_were_all_stopped_go_on_without_the_third()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3);
-        // With a minimum of 1, the third may be the last in sync when they stop, and then rightly nobody else leads.
+        // With min.insync.replicas=1, node 3 could be the last in-sync replica, and then no other node could lead.
         var created = cluster.CreateTopic(
             askedAt: 1,
             new()
@@ -117,7 +118,7 @@ public sealed class ClusterFormationTests
             });
         Assert.Equal(ErrorCode.None, created.ErrorCode);
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
-        // Nobody responds at the address of the third, however often it is asked who it is.
+        // Node 3 stays down, so every handshake sent to it goes unanswered.
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
         await cluster[1].WhenBrokersAreAsync(1, 2);
         await cluster.UntilProducedAsync(2, "kept");
@@ -134,20 +135,20 @@ public sealed class ClusterFormationTests
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(askedAt: 1, "kept", replicationFactor: 3).ErrorCode);
         await cluster.WhenAsync(
             () => cluster.Describe(1, "kept") is { LeaderId: > 0, IsrNodes.Count: 3 }, () => "all copies are in sync");
-        // The oldest member runs the coordinator of the shards, which asks the others to keep what it decides.
+        // The oldest member runs the shard coordinator, which replicates its decisions to the other members.
         var allUp = await Cluster.Get(cluster[1].System)
             .WhenAsync(state => state.Members.Count(member => member.Status == MemberStatus.Up) == 3);
         var oldest = allUp.Members.Order(Member.AgeOrdering).First();
         var others = new[] { 1, 2, 3 }.Where(id => cluster.ClusterPortOf(id) != oldest.Address.Port).ToList();
-        var mute = others[0];
+        var unresponsive = others[0];
         var restarted = others[1];
         // The replicator does not respond to members that it does not know.
-        var forgets = new ClusterEvent.MemberRemoved(
+        var oldestRemoved = new ClusterEvent.MemberRemoved(
             oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
-        cluster[mute].System.ActorSelection("/system/sharding/replicator").Tell(forgets);
+        cluster[unresponsive].System.ActorSelection("/system/sharding/replicator").Tell(oldestRemoved);
         await cluster.StopAsync(restarted);
         await cluster.WhenAsync(
-            () => cluster.Describe(mute, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
+            () => cluster.Describe(unresponsive, "kept").IsrNodes.Count == 2, () => "the stopped one is out of sync");
         await cluster.StartAsync(restarted);
         await cluster.WhenAsync(
             () => cluster.Describe(restarted, "kept").IsrNodes.Count == 3, () => "it has its replica again");

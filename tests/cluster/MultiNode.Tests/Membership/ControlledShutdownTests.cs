@@ -11,7 +11,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>A broker that stops, of a cluster in which others stop too, by a clock that stands still.</summary>
+/// <summary>Tests a broker's controlled shutdown while other brokers also stop. The tests advance the clock manually.</summary>
 public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts), IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
@@ -75,16 +75,16 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts
     /// <summary>Registers brokers, and fails all other requests as if there were no quorum.</summary>
     private sealed class Registry : ReceiveActor
     {
-        public Registry(ControlledShutdownTests test) => Receive<ControllerActor.Decide>(asked =>
+        public Registry(ControlledShutdownTests test) => Receive<ControllerActor.Decide>(message =>
         {
-            if (asked.Request is BrokerRegistrationRequest request)
+            if (message.Request is BrokerRegistrationRequest request)
             {
                 test.Register(request.BrokerId);
-                asked.Reply.SetResult(new BrokerRegistrationResponse { BrokerEpoch = request.BrokerId });
+                message.Reply.SetResult(new BrokerRegistrationResponse { BrokerEpoch = request.BrokerId });
                 return;
             }
 
-            asked.Reply.SetException(new NotControllerException("There is no quorum any more."));
+            message.Reply.SetException(new NotControllerException("There is no quorum any more."));
         });
     }
 }

@@ -8,7 +8,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>A node that comes back without its data, and held the only copy of a partition.</summary>
+/// <summary>Tests a node that restarts with an empty data directory.</summary>
 [Trait("Set", "Full")]
 public sealed class EmptiedNodeTests
 {
@@ -55,21 +55,21 @@ public sealed class EmptiedNodeTests
         await Wait.UntilAsync(
             () => cluster[1].Health.SafeToRestart().IsSafe && cluster[3].Health.SafeToRestart().IsSafe,
             () => "each of the others can be spared");
-        var old = cluster.VotersSeenBy(1)[2];
+        var oldDirectoryId = cluster.VotersSeenBy(1)[2];
 
         await cluster.StopAsync(2);
         Directory.Delete(cluster.FolderOf(2), recursive: true);
         await cluster.StartAsync(2, more: ["--set", "controller.quorum.auto.join.enable=false"]);
-        // One of the two leads the quorum, and the other has to learn it from the leader.
+        // Check both nodes: one leads the quorum, and the other must learn of the stale voter from the leader.
         foreach (var id in new[] { 1, 3 })
         {
             await Wait.UntilAsync(
                 () => cluster[id].Health.SafeToRestart().Reasons.Any(
-                    reason => reason.Contains(Uuid.ToText(old), StringComparison.Ordinal)),
+                    reason => reason.Contains(Uuid.ToText(oldDirectoryId), StringComparison.Ordinal)),
                 () => $"node {id} is needed, and says why");
         }
 
-        Assert.Equal(old, cluster.VotersSeenBy(1)[2]);
+        Assert.Equal(oldDirectoryId, cluster.VotersSeenBy(1)[2]);
     }
 
     [Fact]
@@ -78,15 +78,15 @@ public sealed class EmptiedNodeTests
         await using var cluster = new InProcessCluster(1);
         using var logs = new CapturedLogs();
         await StartThreeVotersAsync(cluster, logs);
-        var old = cluster.VotersSeenBy(1)[2];
+        var oldDirectoryId = cluster.VotersSeenBy(1)[2];
 
         await cluster.StopAsync(2);
         Directory.Delete(cluster.FolderOf(2), recursive: true);
         await cluster.StartAsync(2);
         await Wait.UntilAsync(
-            () => cluster.VotersSeenBy(1) is { Count: 3 } voters && voters[2] != old,
+            () => cluster.VotersSeenBy(1) is { Count: 3 } voters && voters[2] != oldDirectoryId,
             () => "node 2 votes with its new directory");
-        await logs.WhenLoggedAsync($"its old one, {Uuid.ToText(old)}, no longer votes");
+        await logs.WhenLoggedAsync($"its old one, {Uuid.ToText(oldDirectoryId)}, no longer votes");
         await Wait.UntilAsync(() => cluster[3].Health.SafeToRestart().IsSafe, () => "node 3 can be spared");
         await cluster.StopAsync(3);
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 2).ErrorCode);

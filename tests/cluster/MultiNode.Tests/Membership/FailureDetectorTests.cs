@@ -21,8 +21,8 @@ public sealed class FailureDetectorTests
     ];
 
     /// <summary>
-    /// Longer than the built-in timeouts for elections, fencing and silent followers; at night also than those for
-    /// restarts.
+    /// Exceeds the default timeouts for elections, fencing and unresponsive followers. In the nightly profile it also
+    /// exceeds the timeouts that make a node restart.
     /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(
         Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 15 : 4.5);
@@ -55,6 +55,7 @@ public sealed class FailureDetectorTests
         var controller = DescribeController(first);
         var before = DescribePartitionStates(first);
 
+        // Pause the controller, and then another node.
         foreach (var paused in new[] { controller.Id, (controller.Id + 1) % 3 })
         {
             nodes[paused].Pause(true);

@@ -10,7 +10,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>What initial voters agree on, and the ids of nodes that are started without one.</summary>
+/// <summary>Tests automatic node ids, and how the initial voters agree on the cluster id and feature levels.</summary>
 public sealed class NodeIdTests
 {
     private static readonly string[] Auto = ["--node-id", "auto"];
@@ -19,7 +19,7 @@ public sealed class NodeIdTests
     [Trait("Set", "Full")]
     public async Task Initial_voters_take_their_ids_and_chosen_feature_levels_and_nodes_that_join_get_new_ids_for_good()
     {
-        // The test's numbers name the folders and ports, not the nodes.
+        // The numbers passed to the test cluster select folders and ports. They are not node ids.
         await using var cluster = new InProcessCluster(1, 2);
         string[] initialVoter =
             [.. Auto, "--release-version", "4.1", "--feature", "share.version=1", "--feature", "transaction.version=1"];
@@ -29,21 +29,21 @@ public sealed class NodeIdTests
         var levels = initialVoters[0].Metadata.Current.Features;
         Assert.Equal((27, 1, 1), (levels["metadata.version"], levels["share.version"], levels["transaction.version"]));
 
-        // The node stays out of the quorum, so that its loss leaves all voters there.
+        // The joining node stays out of the quorum, so losing its data later does not lose a voter.
         string[] joiner = [.. Auto, "--set", "controller.quorum.auto.join.enable=false"];
         Assert.Equal(1001, (await cluster.StartAsync(3, more: joiner)).NodeId);
         await cluster.StopAsync(3);
         Assert.Equal(1001, (await cluster.StartAsync(3, more: joiner)).NodeId);
 
-        // With the initial voters gone first, the former broker stays unfenced, and heartbeats come from its address
-        // again.
+        // Kill the initial voters first, so that broker 1001 stays unfenced. A node with an empty folder then sends
+        // heartbeats from the same address.
         await Task.WhenAll(cluster[1].KillAsync(), cluster[2].KillAsync());
         await Task.WhenAll(cluster.StopAsync(1), cluster.StopAsync(2), cluster.StopAsync(3));
-        var again = await Task.WhenAll(
+        var restarted = await Task.WhenAll(
             cluster.StartAsync(1, more: Auto),
             cluster.StartAsync(2, more: Auto),
             cluster.StartAsync(3, folder: "emptied", more: joiner));
-        Assert.Equal([initialVoters[0].NodeId, initialVoters[1].NodeId, 1002], again.Select(node => node.NodeId));
+        Assert.Equal([initialVoters[0].NodeId, initialVoters[1].NodeId, 1002], restarted.Select(node => node.NodeId));
         await cluster[1].WhenBrokersAreAsync(1, 2, 1002);
     }
 
@@ -53,7 +53,7 @@ public sealed class NodeIdTests
     {
         await using var cluster = new InProcessCluster(1, 2);
 
-        // The node that hears of the other first ends.
+        // Whichever node discovers the other first fails to start.
         var first = await Task.WhenAny(Start(1, "4.1"), Start(2, "4.2"));
 
         Assert.Contains("metadata.version=27", (await Assert.ThrowsAsync<StartupException>(() => first)).Message);
@@ -90,9 +90,9 @@ public sealed class NodeIdTests
             var first = InitialVoter(1, "a", random);
             var second = InitialVoter(2, "b", random);
             var text = $"1:{Uuid.ToText(first.DirectoryId)}\n2:{Uuid.ToText(second.DirectoryId)}";
-            var earlier = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
-            dashes += earlier[0] == '-' ? 1 : 0;
-            Assert.Equal(earlier, InitialVoters.DeriveClusterId([first, second with { GivesIds = false }]));
+            var legacyClusterId = Uuid.ToText(new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16)));
+            dashes += legacyClusterId[0] == '-' ? 1 : 0;
+            Assert.Equal(legacyClusterId, InitialVoters.DeriveClusterId([first, second with { GivesIds = false }]));
             Assert.NotEqual('-', InitialVoters.DeriveClusterId([second, first])[0]);
         }
 

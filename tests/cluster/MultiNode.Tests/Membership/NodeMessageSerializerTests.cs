@@ -56,7 +56,7 @@ public sealed class NodeMessageSerializerTests() : TestKit(QuietSystem.LongTimeo
         var bytes = serializer.ToBinary(message);
         Assert.Equal(manifest, serializer.Manifest(message));
         Assert.True(hex == Convert.ToHexString(bytes), $"{manifest} is {Convert.ToHexString(bytes)} now");
-        // What a later version adds at the end is passed over.
+        // Trailing bytes, which a later version may add, are ignored.
         Assert.Equal(hex, Convert.ToHexString(serializer.ToBinary(serializer.FromBinary([.. bytes, 1, 2], manifest))));
         Assert.Throws<System.Runtime.Serialization.SerializationException>(
             () => serializer.FromBinary(bytes[..^1], manifest));

@@ -6,7 +6,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>How a metadata quorum of one becomes one of three.</summary>
+/// <summary>Tests how the metadata quorum grows from one voter to three.</summary>
 public sealed class QuorumGrowthTests
 {
     [Fact]
@@ -48,7 +48,7 @@ public sealed class QuorumGrowthTests
     {
         var status = CreateStatus(QuorumRole.Leader, voters, observers: 3);
         var observers = QuorumGrowth.FindEligibleObservers(status);
-        // The first observer does not want to, and the others are asked in their turn.
+        // Observer ids start at 10. Observer 10 declines to vote, so 11 is the first candidate.
         var responses = Enumerable.Range(10, willing + 1)
             .Select(id => CreateHandshakeResponse(id, wouldVote: id > 10))
             .Reverse();
@@ -93,6 +93,7 @@ public sealed class QuorumGrowthTests
         var old = KeyOf(2);
         var renewed = new ReplicaKey(2, Guid.NewGuid());
         var status = CreateStatus(QuorumRole.Leader, voters, observers: 1);
+        // The current time is 10,000 ms. The old replica and the offline voters last fetched at 8,000 ms.
         status = WithReplicas(status, [
             .. status.Replicas.Select(
                 replica => replica.Key == old || (replica.IsVoter && replica.Key.Id > voters - away)
@@ -110,7 +111,7 @@ public sealed class QuorumGrowthTests
         Assert.Null(
             QuorumGrowth.ChooseNextReplacement(status with { Role = QuorumRole.Follower }, "cluster", [response]));
 
-        // Two nodes that were given the same id: both fetch.
+        // If the old replica is still fetching, two nodes share the same id, and the voter must not be replaced.
         var both = WithReplicas(
             status,
             [
