@@ -6,13 +6,14 @@ using Milena.Support;
 namespace Milena.MultiNode.Tests;
 
 /// <summary>
-/// A fake clock that tells when a loop has begun a pause, so that a test advances it only after the timer is set.
+/// A fake clock that signals when the code under test starts a delay (a pause), so that a test advances the time only
+/// after the timer exists.
 /// </summary>
 internal sealed class PausingClock : FakeTimeProvider
 {
     private readonly Channel<TimeSpan> _pauses = Channel.CreateUnbounded<TimeSpan>();
 
-    /// <summary>For a controller client beside this clock: its requests time out by the real one.</summary>
+    /// <summary>Long timeouts for a controller client, whose requests time out by the real clock and not this one.</summary>
     public static FailureTimeouts LongRequests { get; } =
         new(new StaticSettings([new("controller.quorum.request.timeout.ms", $"{Wait.Timeout.TotalMilliseconds}")]));
 

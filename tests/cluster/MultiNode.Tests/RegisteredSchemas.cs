@@ -6,10 +6,10 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests;
 
-/// <summary>Schemas that tests register over HTTP.</summary>
+/// <summary>Registers schemas over HTTP for tests.</summary>
 internal static class RegisteredSchemas
 {
-    /// <summary>Asks again, as clients do, where the registry cannot reach its topic for a moment.</summary>
+    /// <summary>Registers a schema. Like a real client, retries while the registry cannot reach its topic.</summary>
     /// <returns>The schema's id.</returns>
     public static async Task<int> AddAsync<T>(HttpClient http, InProcessCluster cluster, string path, T schema)
     {

@@ -16,7 +16,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Membership;
 
-/// <summary>A node whose Akka cluster is not that of the quorum's leader, and what it can tell that by.</summary>
+/// <summary>Tests how a node detects that it is not in the same Akka cluster as the quorum leader.</summary>
 [Trait("Set", "Full")]
 public sealed class SplitClusterTests : IAsyncLifetime
 {
@@ -56,8 +56,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
     }
 
     /// <remarks>
-    /// Its actor system is quarantined, as where a node that the others have downed leads the quorum before it hears of
-    /// that, and downs them in turn.
+    /// This is how a quarantined actor system behaves. It can happen when a downed node becomes quorum leader before
+    /// it learns that it was downed, and then downs the other nodes.
     /// </remarks>
     [Fact]
     public async Task A_node_restarts_if_the_leader_responds_only_to_quorum_traffic()
@@ -68,7 +68,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.Contains("does not respond, and is heard", await _rejoins.Task.InTime());
     }
 
-    /// <remarks>It was away, and nobody leads the quorum yet: it may soon.</remarks>
+    /// <remarks>The node returns from an outage while the quorum has no leader, so it could soon be elected.</remarks>
     [Fact]
     public async Task A_node_that_the_others_have_quarantined_starts_again()
     {
@@ -83,7 +83,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Assert.Contains("have downed this node", await _rejoins.Task.InTime());
     }
 
-    /// <remarks>After a cut, its connection to the other node may be silent for long.</remarks>
+    /// <remarks>After a network partition, the connection to the remaining node may stay silent for a long time.</remarks>
     [Fact]
     public void A_node_that_is_shut_out_starts_again_when_one_other_has_quarantined_it()
     {
@@ -95,7 +95,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
         Wait.Until(
             () =>
             {
-                // Not Identify: as a dead letter without a sender, it makes Akka throw and end its remoting.
+                // Do not send Identify: as a dead letter without a sender, it makes Akka throw and shut down remoting.
                 _follower.ActorSelection(new RootActorPath(Cluster.Get(_third).SelfAddress) / "user").Tell("ping");
                 return _rejoins.Task.IsCompleted;
             },
@@ -104,17 +104,17 @@ public sealed class SplitClusterTests : IAsyncLifetime
             _rejoins.Task is { IsCompletedSuccessfully: true, Result: "a node of the cluster has downed this node" });
     }
 
-    /// <remarks>The follower's node leads the quorum here. Akka reaches neither of the others.</remarks>
+    /// <remarks>In this test, the node named Follower leads the quorum, and Akka cannot reach the other two.</remarks>
     [Fact]
     public async Task A_broker_that_the_quorum_hears_is_not_downed_with_one_that_is_away()
     {
         var self = Cluster.Get(_follower);
-        var heard = Cluster.Get(_leader);
-        var away = Cluster.Get(_third);
+        var stillFetching = Cluster.Get(_leader);
+        var dead = Cluster.Get(_third);
         self.Join(self.SelfAddress);
-        heard.Join(self.SelfAddress);
-        away.Join(self.SelfAddress);
-        await self.WhenAsync(state => state.HasUp(heard) && state.HasUp(away));
+        stillFetching.Join(self.SelfAddress);
+        dead.Join(self.SelfAddress);
+        await self.WhenAsync(state => state.HasUp(stillFetching) && state.HasUp(dead));
         ShutDownTransport(_leader);
         ShutDownTransport(_third);
         await self.WhenAsync(state => state.Unreachable.Count == 2);
@@ -124,7 +124,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
             Following with { Role = QuorumRole.Leader, LeaderId = Follower, Replicas = [fetching] },
             (Leader, _leader),
             (Third, _third));
-        Assert.True((await self.WhenAsync(state => !state.HasUp(away))).HasUp(heard));
+        Assert.True((await self.WhenAsync(state => !state.HasUp(dead))).HasUp(stillFetching));
     }
 
     /// <remarks>Two of three nodes were killed, and the first one to return has won the election.</remarks>
@@ -168,12 +168,13 @@ public sealed class SplitClusterTests : IAsyncLifetime
             .Quarantine(Cluster.Get(_follower).SelfAddress, AddressUidExtension.Uid(_follower));
 
     /// <summary>
-    /// Gives the follower this quorum status and these registered brokers. If it is among them, it is fenced.
+    /// Starts the follower's membership actor with a quorum status and a list of registered brokers. If the follower
+    /// itself is in the list, it is registered as fenced.
     /// </summary>
-    private void StartMembershipActor(QuorumStatus status, params (int Id, ActorSystem System)[] others)
+    private void StartMembershipActor(QuorumStatus status, params (int Id, ActorSystem System)[] brokers)
     {
         var metadata = new MetadataStore();
-        foreach (var (id, system) in others)
+        foreach (var (id, system) in brokers)
         {
             var address = Cluster.Get(system).SelfAddress;
             var endPoint = new RegisterBrokerRecord.BrokerEndpoint
@@ -207,7 +208,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
             Fail: reason => _rejoins.TrySetException(new InvalidOperationException(reason)))));
     }
 
-    /// <summary>As a follower sees the quorum.</summary>
+    /// <summary>The quorum status of a follower that is in contact with its leader.</summary>
     private static QuorumStatus Following { get; } = new(
         QuorumRole.Follower, 1, Leader, null, HasLeaderContact: true, IsVoter: true, HasVoted: true, VoterSet.Empty, 5,
         0, 5, AtMs: 10_000, []);

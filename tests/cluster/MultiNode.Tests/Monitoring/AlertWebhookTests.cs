@@ -11,13 +11,13 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Monitoring;
 
-/// <summary>A receiver hears over HTTP what is wrong with a cluster.</summary>
+/// <summary>Tests the delivery of cluster alerts to an HTTP webhook.</summary>
 public sealed class AlertWebhookTests
 {
     [Fact]
     public async Task A_receiver_hears_once_that_a_group_lags_and_once_that_it_has_caught_up()
     {
-        var heard = Channel.CreateUnbounded<JsonNode>();
+        var received = Channel.CreateUnbounded<JsonNode>();
         var requests = 0;
         await using var receiver = await MockHttpServer.StartAsync(async context =>
         {
@@ -28,7 +28,7 @@ public sealed class AlertWebhookTests
                 return;
             }
 
-            heard.Writer.TryWrite((await JsonNode.ParseAsync(context.Request.Body))!);
+            received.Writer.TryWrite((await JsonNode.ParseAsync(context.Request.Body))!);
         });
         var address = receiver.Address;
 
@@ -48,25 +48,25 @@ public sealed class AlertWebhookTests
             var partition = new TopicPartition("orders", 0);
             (await client.Admin.AlterGroupOffsetsAsync(
                 "<shop>", new Dictionary<TopicPartition, long> { [partition] = 0 })).ThrowIfFailed();
-            var began = await NextAsync(heard.Reader);
+            var firing = await NextAsync(received.Reader);
             Assert.StartsWith(
                 "warning: The group &lt;shop&gt; has no members, and a lag of more than 1 records. Start its",
-                (string?)began["text"]);
-            Assert.EndsWith("milena group delete '<shop>'", (string?)began["remedy"]);
+                (string?)firing["text"]);
+            Assert.EndsWith("milena group delete '<shop>'", (string?)firing["remedy"]);
             Assert.Equal(
                 ("firing", "LateGroups <shop>", node.ClusterId),
-                ((string?)began["status"], (string?)began["id"], (string?)began["cluster"]));
+                ((string?)firing["status"], (string?)firing["id"], (string?)firing["cluster"]));
 
             (await client.Admin.AlterGroupOffsetsAsync(
                 "<shop>", new Dictionary<TopicPartition, long> { [partition] = 2 })).ThrowIfFailed();
-            var passed = await NextAsync(heard.Reader);
+            var resolved = await NextAsync(received.Reader);
             Assert.Equal(
-                ("resolved", "LateGroups <shop>", (string?)began["since"]),
-                ((string?)passed["status"], (string?)passed["id"], (string?)passed["since"]));
+                ("resolved", "LateGroups <shop>", (string?)firing["since"]),
+                ((string?)resolved["status"], (string?)resolved["id"], (string?)resolved["since"]));
         }
 
-        heard.Writer.Complete();
-        Assert.DoesNotContain(heard.Reader.ReadAllAsync().ToBlockingEnumerable(), IsOfGroup);
+        received.Writer.Complete();
+        Assert.DoesNotContain(received.Reader.ReadAllAsync().ToBlockingEnumerable(), IsOfGroup);
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class AlertWebhookTests
         await using var receiver = await MockHttpServer.StartAsync(async context =>
         {
             length = context.Request.ContentLength;
-            // The response has no end.
+            // The response body never ends.
             await context.Response.Body.WriteAsync("ok"u8.ToArray());
             await context.Response.Body.FlushAsync();
             await Task.Delay(Timeout.Infinite, context.RequestAborted);
@@ -113,13 +113,13 @@ public sealed class AlertWebhookTests
         Assert.DoesNotContain("secret", error.Message);
     }
 
-    /// <summary>The next alert about the group: the disk of the machine may be nearly full too.</summary>
-    private static async Task<JsonNode> NextAsync(ChannelReader<JsonNode> heard)
+    /// <summary>Returns the next group lag alert. Skips other alerts, such as low disk space on the test machine.</summary>
+    private static async Task<JsonNode> NextAsync(ChannelReader<JsonNode> received)
     {
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         while (true)
         {
-            var alert = await heard.ReadAsync(timeout.Token);
+            var alert = await received.ReadAsync(timeout.Token);
             if (IsOfGroup(alert))
             {
                 return alert;

@@ -27,12 +27,12 @@ public sealed class ClientMetricsTests
         await using var cluster = await InProcessCluster.StartedAsync(
             NodeModules.All, 1, "--metrics-listen", "127.0.0.1:0", "--set", "telemetry.max.bytes=10000");
         Assert.False(IsAdvertised());
-        Alter(
+        AlterSubscription(
             "native",
             ("metrics", "org.apache.kafka.producer."),
             ("interval.ms", "100"),
             ("match", "client_id=shop-.*"));
-        Alter(
+        AlterSubscription(
             "wire",
             ("metrics", "app."),
             ("interval.ms", "3600000"),
@@ -50,7 +50,7 @@ public sealed class ClientMetricsTests
         {
             await producer.ProduceAsync("orders", new() { Value = "one" });
             await Wait.UntilAsync(
-                () => Page()
+                () => ReadMetricsPage()
                     .Contains(
                         "kafka_client_producer_connection_creation_total{client_id=\"shop-1\"",
                         StringComparison.Ordinal),
@@ -65,33 +65,33 @@ public sealed class ClientMetricsTests
             (Assert.Single(reported.RequestedMetrics), reported.PushIntervalMs, reported.TelemetryMaxBytes));
         Assert.Equal(ErrorCode.None, Push(wire, EncodeMetrics(Gauge("app.size", 7), Gauge("other", 1))));
         Assert.Equal(ErrorCode.ThrottlingQuotaExceeded, Push(wire, EncodeMetrics(Gauge("app.size", 8))));
-        Assert.Matches("\nkafka_client_app_size{.*} 7\n", Page());
-        Assert.DoesNotContain("kafka_client_other", Page());
+        Assert.Matches("\nkafka_client_app_size{.*} 7\n", ReadMetricsPage());
+        Assert.DoesNotContain("kafka_client_other", ReadMetricsPage());
         Assert.Equal(ErrorCode.None, Push(wire, EncodeMetrics(Gauge("app.size", 9)), terminating: true));
         Assert.Equal(ErrorCode.InvalidRequest, Push(wire, [], terminating: true));
 
-        // The subscription id holds on other connections too.
+        // The subscription id is also valid on other connections. Codec 4 is Zstd, and codec 9 does not exist.
         using var packed = new PooledBytes(100);
         Compression.Compress(CompressionCodec.Zstd, 3, new byte[10_001], packed);
-        Assert.Equal(ErrorCode.TelemetryTooLarge, PushAgain(packed.Span.ToArray(), codec: 4));
-        Assert.Equal(ErrorCode.TelemetryTooLarge, PushAgain(new byte[10_001]));
-        Assert.Equal(ErrorCode.UnsupportedCompressionType, PushAgain([1], codec: 9));
-        Assert.Equal(ErrorCode.InvalidRecord, PushAgain([0x0A, 0x7F]));
-        Assert.Matches("\nkafka_client_app_size{.*} 9\n", Page());
+        Assert.Equal(ErrorCode.TelemetryTooLarge, PushOnNewConnection(packed.Span.ToArray(), codec: 4));
+        Assert.Equal(ErrorCode.TelemetryTooLarge, PushOnNewConnection(new byte[10_001]));
+        Assert.Equal(ErrorCode.UnsupportedCompressionType, PushOnNewConnection([1], codec: 9));
+        Assert.Equal(ErrorCode.InvalidRecord, PushOnNewConnection([0x0A, 0x7F]));
+        Assert.Matches("\nkafka_client_app_size{.*} 9\n", ReadMetricsPage());
 
-        Alter("native", ("metrics", null), ("interval.ms", null), ("match", null));
-        Alter("wire", ("metrics", null), ("interval.ms", null), ("match", null));
+        AlterSubscription("native", ("metrics", null), ("interval.ms", null), ("match", null));
+        AlterSubscription("wire", ("metrics", null), ("interval.ms", null), ("match", null));
         Assert.False(IsAdvertised());
-        Assert.Equal(ErrorCode.UnknownSubscriptionId, PushAgain([]));
+        Assert.Equal(ErrorCode.UnknownSubscriptionId, PushOnNewConnection([]));
 
-        string Page() =>
+        string ReadMetricsPage() =>
             Encoding.UTF8.GetString(
                 cluster[1].Metrics!.WriteAsync(CancellationToken.None).GetAwaiter().GetResult().Span);
 
         bool IsAdvertised() => cluster.Ask<ApiVersionsResponse>(1, ApiKey.ApiVersions, 0, new ApiVersionsRequest())
             .ApiKeys.Exists(api => (ApiKey)api.ApiKey is ApiKey.GetTelemetrySubscriptions or ApiKey.PushTelemetry);
 
-        ErrorCode PushAgain(byte[] metrics, sbyte codec = 0)
+        ErrorCode PushOnNewConnection(byte[] metrics, sbyte codec = 0)
         {
             using var another = new WireClient("127.0.0.1", cluster[1].Bound[0].Port);
             return Push(another, metrics, codec);
@@ -107,7 +107,7 @@ public sealed class ClientMetricsTests
                 Metrics = metrics,
             })!).ErrorCode;
 
-        void Alter(string name, params (string Name, string? Value)[] changes)
+        void AlterSubscription(string name, params (string Name, string? Value)[] changes)
         {
             var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
             {
@@ -154,19 +154,19 @@ public sealed class ClientMetricsTests
             Client("names"),
             Everything,
             EncodeMetrics([.. Enumerable.Range(0, ClientMetrics.MaxNames + 1).Select(i => Gauge($"m{i}", 1))]));
-        Assert.Equal(ClientMetrics.MaxNames, Series());
+        Assert.Equal(ClientMetrics.MaxNames, CountSeries());
         var many = EncodeMetrics(
             [.. Enumerable.Range(0, ClientMetrics.MaxSeriesOfClient + 1).Select(i => Gauge("m0", 1, ("n", $"{i}")))]);
         metrics.TryReceive(Client("0"), Everything, many);
-        Assert.Equal(ClientMetrics.MaxNames + ClientMetrics.MaxSeriesOfClient, Series());
+        Assert.Equal(ClientMetrics.MaxNames + ClientMetrics.MaxSeriesOfClient, CountSeries());
         for (var i = 1; i < ClientMetrics.MaxSeries / ClientMetrics.MaxSeriesOfClient; i++)
         {
             metrics.TryReceive(Client($"{i}"), Everything, many);
         }
 
-        Assert.Equal(ClientMetrics.MaxSeries, Series());
+        Assert.Equal(ClientMetrics.MaxSeries, CountSeries());
 
-        int Series() =>
+        int CountSeries() =>
             RenderMetrics(metrics)
                 .Split('\n')
                 .Count(line => line.StartsWith("kafka_client_", StringComparison.Ordinal));
@@ -181,6 +181,7 @@ public sealed class ClientMetricsTests
         return Encoding.UTF8.GetString(text.Written.Span);
     }
 
+    /// <summary>Encodes an OTLP MetricsData message. The numbers here and below are Protobuf field numbers.</summary>
     private static byte[] EncodeMetrics(params byte[][] metrics) =>
         Field(1, Field(2, [.. metrics.SelectMany(metric => Field(2, metric))]));
 

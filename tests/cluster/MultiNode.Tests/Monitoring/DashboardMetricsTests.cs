@@ -12,7 +12,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Monitoring;
 
 /// <summary>
-/// The metrics that boards for Kafka, Kafka Streams and ksqlDB ask for, on the page of a node that has worked.
+/// Tests that a node that has handled traffic exports the metrics used by Kafka, Kafka Streams and ksqlDB dashboards.
 /// </summary>
 public sealed class DashboardMetricsTests
 {
@@ -36,14 +36,14 @@ public sealed class DashboardMetricsTests
         Dictionary<string, double> page = [];
 
         // The first fetch waits for records that never come. The response to the second is queued behind it.
-        // A busy machine may use up the wait before it begins, so the pair is repeated until the times show.
+        // On a busy machine the fetch may expire before it starts waiting, so repeat until both times are recorded.
         using (var wire = new WireClient("127.0.0.1", node.Bound[0].Port))
         {
             await UntilAsync("a fetch and an answer have waited", () =>
             {
                 wire.RequestPipelined(
                     (ApiKey.Fetch, 11, CreateFetchRequest(WaitMs)), (ApiKey.Fetch, 11, CreateFetchRequest(0)));
-                return Sum("FetchConsumer", "remote") >= WaitMs / 2 && Sum("FetchConsumer", "responsequeue") > 0;
+                return GetPhaseTimeSum("FetchConsumer", "remote") >= WaitMs / 2 && GetPhaseTimeSum("FetchConsumer", "responsequeue") > 0;
             });
         }
 
@@ -51,13 +51,13 @@ public sealed class DashboardMetricsTests
             new QuotaEntity(ClientId: "wire-client"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1 });
         cluster.CreateTopic(1, "throttled", replicationFactor: 1);
         Assert.Equal(ErrorCode.None, cluster.Produce(1, "throttled"));
-        await UntilAsync("the producer is throttled", () => Sum("Produce", "throttle") > 0);
+        await UntilAsync("the producer is throttled", () => GetPhaseTimeSum("Produce", "throttle") > 0);
 
         cluster.Describe(1, "boards");
         await UntilAsync(
             "the parts of a request are measured, and add up to the total",
-            () => new[] { "requestqueue", "local", "responsesend" }.All(part => Sum("Metadata", part) > 0)
-                && Math.Abs(Sum("Metadata", "total") - Parts.Sum(part => Sum("Metadata", part))) < 0.01);
+            () => new[] { "requestqueue", "local", "responsesend" }.All(part => GetPhaseTimeSum("Metadata", part) > 0)
+                && Math.Abs(GetPhaseTimeSum("Metadata", "total") - Parts.Sum(part => GetPhaseTimeSum("Metadata", part))) < 0.01);
 
         Assert.InRange(page["kafka_network_socketserver_networkprocessoravgidle_percent"], 0, 0.9999);
         Assert.InRange(page["kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent"], 0, 0.9999);
@@ -73,29 +73,29 @@ public sealed class DashboardMetricsTests
         const string Sql = "ksql_ksql_engine_query_stats_messages_";
         await UntilAsync(
             "the query has read three records and written one",
-            () => (OfQuery($"{Sql}consumed_total"), OfQuery("kafka_streams_stream_thread_metrics_process_total"))
+            () => (GetQueryMetric($"{Sql}consumed_total"), GetQueryMetric("kafka_streams_stream_thread_metrics_process_total"))
                 == (3, 3)
-                && (OfQuery($"{Sql}produced_total"),
-                    OfQuery("kafka_streams_stream_topic_metrics_records_produced_total"))
+                && (GetQueryMetric($"{Sql}produced_total"),
+                    GetQueryMetric("kafka_streams_stream_topic_metrics_records_produced_total"))
                     == (1, 1));
         await ReadAsync();
         Assert.True(
-            OfQuery($"{Sql}consumed_per_sec") > 0 && OfQuery("kafka_streams_stream_thread_metrics_process_rate") > 0);
+            GetQueryMetric($"{Sql}consumed_per_sec") > 0 && GetQueryMetric("kafka_streams_stream_thread_metrics_process_rate") > 0);
 
         await SqlAsync("TERMINATE ALL;");
         await UntilAsync("the series of the query end", () => !page.Keys.Any(IsOfQueryThroughput));
 
-        double Sum(string request, string part) =>
+        double GetPhaseTimeSum(string request, string part) =>
             page.GetValueOrDefault($"kafka_network_requestmetrics_{part}timems_sum{{request=\"{request}\"}}");
 
-        double OfQuery(string name) =>
+        double GetQueryMetric(string name) =>
             page.Where(
                 pair => pair.Key.StartsWith($"{name}{{", StringComparison.Ordinal)
                     && IsOfQueryThroughput(pair.Key)).Sum(
                     pair => pair.Value);
 
-        Task UntilAsync(string what, Func<bool> holds) =>
-            Wait.UntilAsync(async () => await ReadAsync() && holds(), () => what);
+        Task UntilAsync(string what, Func<bool> condition) =>
+            Wait.UntilAsync(async () => await ReadAsync() && condition(), () => what);
 
         async Task<bool> ReadAsync()
         {
@@ -116,7 +116,7 @@ public sealed class DashboardMetricsTests
         }
     }
 
-    /// <summary>The meters are of the whole process, in which other tests run queries too.</summary>
+    /// <summary>Selects this test's query: meters are process-wide, and other tests run queries too.</summary>
     private static bool IsOfQueryThroughput(string series) =>
         series.Contains("_LARGE_BOARDS_", StringComparison.Ordinal)
             && (series.StartsWith("ksql_", StringComparison.Ordinal)

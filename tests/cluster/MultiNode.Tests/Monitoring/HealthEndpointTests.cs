@@ -32,7 +32,7 @@ public sealed class HealthEndpointTests
     public void A_node_may_be_restarted_when_every_partition_can_spare_it(
         string replicas, string isr, int minInSync, bool expected, int interrupted)
     {
-        // Broker 4 is shut out.
+        // The check is for broker 1. Broker 4 is fenced.
         var image = CreateImage(ParseIds(replicas), ParseIds(isr));
         var safety = RestartSafety.Of(image, 1, _ => minInSync, [], []);
         Assert.Equal((expected, interrupted), (safety.IsSafe, safety.Interrupted));
@@ -73,7 +73,7 @@ public sealed class HealthEndpointTests
     public void A_broker_that_is_to_be_emptied_tells_why_replicas_are_still_there(
         string replicas, string adding, int leader, string reason)
     {
-        // Brokers 2 and 3 can take replicas; 4 is shut out.
+        // Brokers 2 and 3 can accept replicas. Broker 4 is fenced.
         var image = CreateImage(
             ParseIds(replicas),
             [2],
@@ -120,7 +120,7 @@ public sealed class HealthEndpointTests
         Assert.Equal(
             """{"status":"UP","reasons":[]}""",
             await client.GetStringAsync(new Uri(endpoints.Address, "health/live/")));
-        // As curl -d sends it.
+        // Send a form body, as "curl -d" does.
         using var form = new FormUrlEncodedContent([]);
         using var drained = await client.PostAsync(new Uri(endpoints.Address, "drain"), form);
         Assert.Equal("""{"drained":false}""", await drained.Content.ReadAsStringAsync());
@@ -141,7 +141,7 @@ public sealed class HealthEndpointTests
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 3).ErrorCode);
         await Wait.UntilAsync(() => IsSafe(endpoints), () => "all can spare node 1");
 
-        // Each may have to be asked for again where the quorum elects another leader meanwhile.
+        // Retry the drain and undrain requests, because the quorum may elect a new leader in the meantime.
         await Wait.UntilAsync(() => IsDone(endpoints, HttpMethod.Post, isDrained: true), () => "it is drained");
         await cluster.WhenMetadataIsAppliedAsync();
         Assert.NotEqual(1, cluster.Describe(1, Topic).LeaderId);
@@ -184,7 +184,7 @@ public sealed class HealthEndpointTests
 
     private static int[] ParseIds(string list) => [.. list.Split(',').Select(int.Parse)];
 
-    /// <param name="change">What happened to the partition since; broker 1 is to be emptied then.</param>
+    /// <param name="change">A later change to the partition. If given, broker 1 is also marked for decommissioning.</param>
     private static MetadataImage CreateImage(int[] replicas, int[] isr, PartitionChangeRecord? change = null)
     {
         var id = Guid.NewGuid();

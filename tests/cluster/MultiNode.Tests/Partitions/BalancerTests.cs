@@ -9,7 +9,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>How a node that joins takes its share, and one that is to leave gives up all it has.</summary>
+/// <summary>Tests that the balancer moves replicas onto a new node and off a decommissioned node.</summary>
 [Trait("Set", "Full")]
 public sealed class BalancerTests
 {
@@ -39,7 +39,7 @@ public sealed class BalancerTests
             await HealthEndpoints.StartAsync(new HostPort("127.0.0.1", 0), NullLoggerFactory.Instance);
         endpoints.Node = cluster[2].Health;
         await cluster.WhenAsync(() => IsEmpty(endpoints, 3), () => "node 3 is empty");
-        // Node 2 has said so, and node 1 may hear of it a moment later.
+        // Node 2 reported that node 3 is empty. Node 1's metadata may lag slightly.
         await cluster.WhenAsync(() => CountReplicas(cluster, 3) == 0, () => "node 1 knows it too");
         await Wait.UntilAsync(
             () => Enumerable.Range(0, Partitions).All(index => !cluster.HasFolder(3, $"{Topic}-{index}")),
@@ -63,7 +63,7 @@ public sealed class BalancerTests
         using var response = client.Send(request);
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         var brokers = JsonDocument.Parse(response.Content.ReadAsStream()).RootElement.GetProperty("brokers");
-        // The node that is asked may not have heard of the setting yet.
+        // The list is empty until the queried node has applied the decommission setting.
         return brokers.GetArrayLength() == 1
             && brokers[0].GetProperty("id").GetInt32() == id
             && brokers[0].GetProperty("empty").GetBoolean();

@@ -4,7 +4,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>A node that is to be given no more replicas, among others that are.</summary>
+/// <summary>Tests a cluster with one cordoned node, which must not be assigned new replicas.</summary>
 [Trait("Set", "Full")]
 public sealed class CordonTests
 {
@@ -28,10 +28,13 @@ public sealed class CordonTests
         Assert.Equal(ErrorCode.None, cluster.CreateTopic(3, "two", replicationFactor: 2).ErrorCode);
         Assert.Equal([1, 2], cluster.Describe(1, "two").ReplicaNodes.Order());
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, cluster.Reassign(2, "two", 1, 3));
-        // Offsets are kept on the nodes that there are for them.
+
+        // The offsets topic is created on the two available nodes.
         await Wait.UntilAsync(
             () => cluster.FindCoordinator(3, "group").NodeId is 1 or 2, () => "a group has a coordinator");
         Assert.Equal([1, 2], cluster.Describe(1, TopicNames.ConsumerOffsets).ReplicaNodes.Order());
+
+        // Node 1 rejects a request to cordon node 3, but accepts a request to clear the cordon.
         Assert.Equal(ErrorCode.InvalidRequest, cluster.ConfigureBroker(1, 3, Setting, "*"));
         Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, 3, Setting, ""));
         await cluster.WhenAsync(

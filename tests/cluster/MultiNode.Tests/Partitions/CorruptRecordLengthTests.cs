@@ -6,7 +6,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>A damaged length is the fault of its record, though .NET reports it as a lack of memory.</summary>
+/// <summary>A corrupt length makes .NET throw OutOfMemoryException, which must be treated as a bad record.</summary>
 public sealed class CorruptRecordLengthTests
 {
     private const string Topic = "orders";
@@ -29,7 +29,7 @@ public sealed class CorruptRecordLengthTests
         Assert.IsType<UnreadableRecordException>(first);
     }
 
-    /// <summary>Believes the length in front of the bytes, as many decoders do.</summary>
+    /// <summary>Trusts the length prefix without validation, as many decoders do.</summary>
     private sealed class LengthFirst : ISerde<byte[]>
     {
         public void Write(byte[] value, IBufferWriter<byte> destination) => throw new NotSupportedException();

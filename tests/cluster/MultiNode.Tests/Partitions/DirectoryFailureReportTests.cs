@@ -15,7 +15,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>A broker whose disks fail, and a controller that it reaches or not, by a clock of the test's.</summary>
+/// <summary>Tests, with a fake clock, how a broker reports disk failures to a controller that may be unreachable.</summary>
 public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTimeouts), IAsyncLifetime
 {
     private const string ClusterId = "cluster";
@@ -130,6 +130,7 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
         _metadata.NextChange,
         () => !_metadata.Current.Brokers[1].LogDirectories.Contains(_directories.All[directory].Identity.DirectoryId));
 
+    /// <summary>The simulated connection between the broker and the controller.</summary>
     private sealed class Reach
     {
         private volatile bool _isCut;
@@ -141,28 +142,28 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
             set => _isCut = value;
         }
 
-        /// <summary>Once, when the controller has committed the report and has not responded yet.</summary>
-        public void WhenItHears(Action then) => _hears = then;
+        /// <summary>Runs the action once, after the controller commits a report and before it responds.</summary>
+        public void WhenItHears(Action action) => _hears = action;
 
         public void Heard() => Interlocked.Exchange(ref _hears, null)?.Invoke();
     }
 
-    /// <summary>Decides as the product's controller does, and commits at once.</summary>
+    /// <summary>Uses the real controller's decision logic, and commits the result immediately.</summary>
     private sealed class Controller : ReceiveActor
     {
         public Controller(MetadataStore metadata, Reach reach)
         {
             var context = new ControllerContext(StaticSettings.Defaults, new Random(1), Guid.NewGuid);
-            Receive<ControllerActor.Decide>(asked =>
+            Receive<ControllerActor.Decide>(message =>
             {
                 if (reach.IsCut)
                 {
-                    asked.Reply.SetException(new NotControllerException("The controller is not reached."));
+                    message.Reply.SetException(new NotControllerException("The controller is not reached."));
                     return;
                 }
 
                 var image = metadata.Current;
-                var decision = asked.Request switch
+                var decision = message.Request switch
                 {
                     BrokerRegistrationRequest registration =>
                         RegisterBrokerDecision.Decide(image, registration, context, image.Offset + 1, ClusterId),
@@ -177,7 +178,7 @@ public sealed class DirectoryFailureReportTests() : TestKit(QuietSystem.LongTime
                     reach.Heard();
                 }
 
-                asked.Reply.SetResult(decision.Response);
+                message.Reply.SetResult(decision.Response);
             });
         }
     }

@@ -6,7 +6,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>Nodes whose metadata lies in one directory, and their records in others, which fail.</summary>
+/// <summary>Tests log directory failures on nodes that keep their metadata in a separate directory.</summary>
 [Trait("Set", "Full")]
 public sealed class DirectoryFailureTests
 {
@@ -25,16 +25,20 @@ public sealed class DirectoryFailureTests
         cluster[leader].Replicas.LogDirectories.DiskFailed(
             Path.GetDirectoryName(replica.Log.Folder)!, new IOException("Input/output error."));
         await cluster.WhenAsync(
-            () => cluster.Describe(other, Topic).LeaderId is var led && led > 0 && led != leader,
+            () =>
+            {
+                var currentLeader = cluster.Describe(other, Topic).LeaderId;
+                return currentLeader > 0 && currentLeader != leader;
+            },
             () => "another node leads");
         await cluster.UntilProducedAsync(other, Topic);
         var described = cluster.Describe(other, Topic);
         Assert.DoesNotContain(leader, described.IsrNodes);
         Assert.Equal([leader], described.OfflineReplicas);
-        // The record from before, and one that was acknowledged since.
+        // The new leader has one record from before the failure and one from after it.
         Assert.InRange(
             cluster[described.LeaderId].Replicas.Find(new TopicPartition(Topic, 0))!.HighWatermark, 2, long.MaxValue);
-        // Had the controller not been notified, it would have ended, and another node led only then.
+        // The old leader is still running, so its report to the controller caused the failover, not its exit.
         Assert.False(cluster[leader].Ended.IsCompleted);
         Assert.Equal([1, 2, 3], cluster.BrokersSeenBy(leader));
         await cluster.StopAsync(leader);
@@ -95,7 +99,7 @@ public sealed class DirectoryFailureTests
         await Start(cluster, 1, 2);
         await cluster.StopAsync(1);
         var unwritable = Path.Combine(cluster.FolderOf(1), "2");
-        // Where the file would be that takes the marker's place.
+        // Make writing fail: put a directory at the path of the temporary file that replaces the shutdown marker.
         Directory.CreateDirectory(Path.Combine(unwritable, LogDirectory.CleanShutdownFile + LogFiles.TemporarySuffix));
         await Start(cluster, 1, 2);
         Assert.True(cluster[1].Replicas.LogDirectories.IsOffline(unwritable));
@@ -120,6 +124,8 @@ public sealed class DirectoryFailureTests
         await Wait.UntilAsync(
             () => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == target.Identity.DirectoryId);
         await cluster.StopAsync(1);
+
+        // Leave a copy in the source directory, then simulate an unmounted or unreadable target disk.
         var leftBehind = Directory.CreateDirectory(Path.Combine(source.FullPath, $"{partition}"));
         foreach (var file in Directory.GetFiles(Path.Combine(target.FullPath, $"{partition}")))
         {
@@ -143,6 +149,7 @@ public sealed class DirectoryFailureTests
         await Start(cluster, 1, 2);
         Assert.Equal(ErrorCode.KafkaStorageError, cluster[1].Replicas.MoveReplica(partition, source.FullPath));
 
+        // Bring the original target disk back.
         await cluster.StopAsync(1);
         Directory.Move(target.FullPath, target.FullPath + "-stand-in");
         Directory.Move(target.FullPath + "-away", target.FullPath);

@@ -20,7 +20,7 @@ public sealed class EligibleLeaderTests
         Assert.Equal([3], cluster.DescribeFully(1, Topic).EligibleLeaderReplicas!);
         await cluster.WhenLeadersServeAsync(1, Topic);
         Assert.Equal(ErrorCode.NotEnoughReplicas, cluster.Produce(4, Topic));
-        // What was committed before the stop is read though too few are in sync.
+        // Records committed before the shutdown are readable even though the ISR is below its minimum.
         Assert.False(cluster.Fetch(4, Topic).Records.IsEmpty);
 
         await cluster.StartAsync(3, more: MinIsrOfTwo);
@@ -78,7 +78,7 @@ public sealed class EligibleLeaderTests
 
     private static string[] MinIsrOfTwo => ["--set", "min.insync.replicas=2"];
 
-    /// <summary>A record is on brokers 3 and 4, and then they stop in order, 4 before 3.</summary>
+    /// <summary>Replicates a record to brokers 3 and 4, then cleanly stops broker 4 followed by broker 3.</summary>
     private static async Task<InProcessCluster> StartWithBothReplicasStoppedAsync()
     {
         var cluster = await InProcessCluster.StartedAsync(3, MinIsrOfTwo);
@@ -90,7 +90,7 @@ public sealed class EligibleLeaderTests
             () => "the move has ended");
         await cluster.UntilProducedAsync(1, Topic);
 
-        // Node 4 serves the record when it has heard that it is committed.
+        // Node 4 serves the record only after it learns that the record is committed.
         await cluster.WhenReadableAsync(4, Topic);
 
         await cluster.StopAsync(4);

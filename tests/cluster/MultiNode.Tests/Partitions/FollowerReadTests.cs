@@ -19,10 +19,10 @@ public sealed class FollowerReadTests
         var leader = cluster.Describe(1, Topic).LeaderId;
         var other = (leader % 3) + 1;
 
-        var sentAway = cluster.Fetch(leader, Topic, $"rack-{other}", maxWaitMs: 30_000);
+        var redirected = cluster.Fetch(leader, Topic, $"rack-{other}", maxWaitMs: 30_000);
         Assert.Equal(
             (ErrorCode.None, other, true),
-            (sentAway.ErrorCode, sentAway.PreferredReadReplica, sentAway.Records.IsEmpty));
+            (redirected.ErrorCode, redirected.PreferredReadReplica, redirected.Records.IsEmpty));
         await cluster.WhenReadableAsync(other, Topic);
 
         foreach (var rack in new[] { "", "rack-elsewhere", $"rack-{leader}" })
@@ -32,6 +32,7 @@ public sealed class FollowerReadTests
                 (ErrorCode.None, -1, false), (served.ErrorCode, served.PreferredReadReplica, served.Records.IsEmpty));
         }
 
+        // Before Fetch version 11, clients can read only from the leader.
         Assert.Equal(ErrorCode.NotLeaderOrFollower, cluster.Fetch(other, Topic, version: 10).ErrorCode);
     }
 

@@ -20,7 +20,7 @@ public sealed class NewPartitionTests
     public async Task The_first_record_of_a_new_topic_is_acknowledged_by_all_however_long_followers_wait_for_others()
     {
         await using var cluster = await InProcessCluster.StartedAsync(3, LongFollowerWaits);
-        // More topics than nodes: some follow a leader that they followed before.
+        // With more topics than nodes, some partitions get a leader that the followers are already fetching from.
         for (var i = 0; i < 6; i++)
         {
             var topic = $"topic-{i}";

@@ -32,8 +32,7 @@ public sealed class PipelinedRequestTests
                 describe);
             Assert.Equal(ErrorCode.None, ((MetadataResponse)created[1]!).Topics[0].ErrorCode);
 
-            // Batches wait for a leader that is about to take over, but not for long: its replica may need longer where
-            // the machine has too much to do.
+            // A produce request waits only briefly for a new leader, which may not be enough on a busy machine.
             cluster.AwaitLeaders(1, topic);
             var trimmed = client.RequestPipelined(
                 (ApiKey.Produce, 9, Produce(topic)),

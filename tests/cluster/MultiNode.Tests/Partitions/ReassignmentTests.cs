@@ -49,6 +49,8 @@ public sealed class ReassignmentTests
             () => cluster.Reassignments(1).Topics is [{ Partitions: [{ AddingReplicas: [4] }] }],
             () => "the move is listed");
         await cluster.UntilProducedAsync(2, Topic);
+
+        // A null replica list cancels the reassignment.
         Assert.Equal(ErrorCode.None, cluster.Reassign(2, Topic, null));
         await cluster.WhenMetadataIsAppliedAsync();
         Assert.Equal(before, cluster.Describe(2, Topic).ReplicaNodes);

@@ -6,8 +6,8 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Partitions;
 
 /// <summary>
-/// A topic is deleted and made again between two fetches, and at once has more records than the consumer had read of
-/// the old one.
+/// A topic is deleted and recreated between two fetches. The new topic already has more records than the consumer had
+/// read, so the old position is still in range.
 /// </summary>
 public sealed class RecreatedTopicFetchTests
 {

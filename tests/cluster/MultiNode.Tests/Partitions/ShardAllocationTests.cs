@@ -9,7 +9,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>Where the coordinator of shards places a broker's replicas, in a cluster of one node.</summary>
+/// <summary>Tests where the shard coordinator places a broker's replicas, in a single-node cluster.</summary>
 public sealed class ShardAllocationTests() : TestKit(ConfigurationFactory.ParseString("""
     akka {
       test.startup-timeout = 2m
@@ -22,7 +22,7 @@ public sealed class ShardAllocationTests() : TestKit(ConfigurationFactory.ParseS
     [Fact]
     public async Task A_broker_that_the_coordinator_has_not_heard_of_gets_its_replicas_when_it_has_and_nothing_is_logged_as_an_error()
     {
-        var asked = 0;
+        var addressLookups = 0;
         var cluster = Cluster.Get(Sys);
         await cluster.JoinAsync(cluster.SelfAddress);
         await EventFilter.Error().ExpectAsync(0, async () =>
@@ -33,12 +33,12 @@ public sealed class ShardAllocationTests() : TestKit(ConfigurationFactory.ParseS
                 ClusterShardingSettings.Create(Sys),
                 HashCodeMessageExtractor.Create(maxNumberOfShards: 1, _ => "2", message => message),
                 new BrokerPinnedAllocation(
-                    cluster, _ => Interlocked.Increment(ref asked) == 1 ? null : cluster.SelfAddress),
+                    cluster, _ => Interlocked.Increment(ref addressLookups) == 1 ? null : cluster.SelfAddress),
                 PoisonPill.Instance);
             region.Tell("begin");
             await ExpectMsgAsync("begin", Wait.Timeout);
         });
-        Assert.True(asked > 1, "The coordinator has placed what has no place.");
+        Assert.True(addressLookups > 1, "The coordinator has placed what has no place.");
     }
 
     private sealed class Echo : ReceiveActor

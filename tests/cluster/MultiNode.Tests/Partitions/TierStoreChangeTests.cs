@@ -9,7 +9,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>Records that were copied to one store, when the settings name another one.</summary>
+/// <summary>Tests changing the tiered storage URL after records were uploaded to the previous store.</summary>
 [Trait("Set", "Full")]
 public sealed class TierStoreChangeTests : IDisposable
 {
@@ -60,6 +60,7 @@ public sealed class TierStoreChangeTests : IDisposable
             await SendAsync(cluster, client, 2);
         }
 
+        // Copy the old store's files to the new store, and delete the file that records the previous store.
         await cluster.StopAsync(1);
         foreach (var file in _old.EnumerateFiles("*", SearchOption.AllDirectories))
         {
@@ -108,15 +109,15 @@ public sealed class TierStoreChangeTests : IDisposable
             new Uri(_new.FullName).AbsoluteUri, Assert.Single(await ProblemsAsync(node)), StringComparison.Ordinal);
         await cluster.StopAsync(1);
 
-        // Nothing can be read from a folder, nor put in its place.
-        var note = Path.Combine(cluster.FolderOf(1), TierStoreService.FileName);
-        File.Delete(note);
-        Directory.CreateDirectory(Path.Combine(note, "full"));
+        // Replace the state file with a non-empty directory, so that it can be neither read nor overwritten.
+        var stateFile = Path.Combine(cluster.FolderOf(1), TierStoreService.FileName);
+        File.Delete(stateFile);
+        Directory.CreateDirectory(Path.Combine(stateFile, "full"));
         using var logs = new CapturedLogs();
         await StartAsync(cluster, _old, logs);
         Assert.Single(
             logs.Messages,
-            line => line.Contains(note, StringComparison.Ordinal)
+            line => line.Contains(stateFile, StringComparison.Ordinal)
                 && line.Contains("does not warn", StringComparison.Ordinal));
     }
 
@@ -137,7 +138,7 @@ public sealed class TierStoreChangeTests : IDisposable
             : cluster.StartAsync(1, logs, join: "", more: settings);
     }
 
-    /// <summary>Completes when only the store has the record.</summary>
+    /// <summary>Sends a record, and waits until it is uploaded and deleted from the local disk.</summary>
     private static async Task SendAsync(InProcessCluster cluster, MilenaClient client, int value)
     {
         await client.SendAsync(Topic, "key", value);

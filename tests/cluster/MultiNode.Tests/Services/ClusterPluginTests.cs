@@ -15,8 +15,8 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Services;
 
 /// <summary>
-/// Packages that are installed once, through one node. Their plug-in is the syslog source, which spares these tests a
-/// compiler.
+/// Tests plug-in packages that are installed cluster-wide through one node. The packages contain the existing syslog
+/// source, so the tests do not need to compile a plug-in.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ClusterPluginTests : IAsyncLifetime
@@ -46,7 +46,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await StartAsync(1, hasFeed: true);
         await using var client = _cluster[1].CreateClient();
 
-        // Sam is a super user and no installer. Ivy is an installer without Alter on the cluster.
+        // Sam is a super user but not an installer. Ivy is an installer without Alter on the cluster.
         Assert.Equal(
             HttpStatusCode.Forbidden, (await RequestAsync(1, "PUT", "connector-packages/Acme.Kept", "sam")).Status);
         Assert.Equal(
@@ -58,8 +58,8 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             (await RequestAsync(1, "DELETE", "connector-packages/Acme.Removed", "sam")).Status);
         await AssertSucceedsAsync(1, "DELETE", "connector-packages/Acme.Removed");
 
-        // A client with all rights on the topic writes the old list again: as it was, and changed for the offset that
-        // it gets.
+        // A client with full access to the topic replays the old package list twice: first unchanged, then with its
+        // offset field adjusted to match. Nodes must ignore both records.
         var old = await FindListAsync(client, "Acme.Removed");
         var copy = await client.SendAsync(HubOptions.ListTopic, "list", old);
         var signature = old[..old.IndexOf('{', StringComparison.Ordinal)];
@@ -125,7 +125,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         await client.Admin.DeleteTopicAsync(HubOptions.FilesTopic);
         await client.Admin.DeleteTopicAsync(HubOptions.ListTopic);
 
-        // The first request may find the old topic gone.
+        // Retry, because the first request may fail on the deleted topic.
         await Wait.UntilAsync(
             async () => (await RequestAsync(1, "PUT", "connector-packages/Acme.Next")).Status == HttpStatusCode.OK,
             () => "a package is installed");
@@ -193,7 +193,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         Assert.Equal(
             ["list.json"], Directory.GetFiles(FolderOf(1), "*", SearchOption.AllDirectories).Select(Path.GetFileName));
 
-        // Only loading shows that an assembly has no plug-in.
+        // An assembly without a plug-in installs successfully, because the problem shows only when it is loaded.
         Pack("Acme.Hollow", Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Changes.dll"));
         await AssertSucceedsAsync(1, "PUT", "connector-packages/Acme.Hollow");
         var hollow = GetSharedPackages(
@@ -223,12 +223,12 @@ public sealed class ClusterPluginTests : IAsyncLifetime
 
     private string FolderOf(int node) => Path.Combine(_cluster.FolderOf(node), "plugins", ".hub");
 
-    /// <summary>The package has ballast, so that it travels in several pieces.</summary>
+    /// <summary>Creates a package in the feed, padded so that it is transferred in several chunks.</summary>
     private void Pack(string id, string? assembly = null)
     {
         assembly ??= Path.Combine(AppContext.BaseDirectory, "Milena.Connectors.Syslog.dll");
-        var ballast = new byte[300_000];
-        new Random(1).NextBytes(ballast);
+        var padding = new byte[300_000];
+        new Random(1).NextBytes(padding);
         var description = $"""
             <package><metadata><id>{id}</id><version>1.0.0</version><authors>Acme</authors><description>Listens.</description></metadata></package>
             """;
@@ -237,7 +237,7 @@ public sealed class ClusterPluginTests : IAsyncLifetime
         foreach (var (name, content) in new[]
         {
             ($"{id}.nuspec", Encoding.UTF8.GetBytes(description)),
-            ("ballast.bin", ballast),
+            ("ballast.bin", padding),
         })
         {
             using var entry = zip.CreateEntry(name).Open();

@@ -14,7 +14,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
 
-/// <summary>Two nodes with all services, of which one mirrors the other.</summary>
+/// <summary>Tests two single-node clusters that run all services. The target cluster mirrors the source cluster.</summary>
 [Trait("Set", "Full")]
 public sealed class MirroredServiceTests : IAsyncLifetime
 {
@@ -37,56 +37,58 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     [Fact]
     public async Task Connectors_wait_stopped_and_continue_at_their_last_offsets_when_they_are_handed_over()
     {
-        var from = Path.Combine(_folder, "from");
-        var to = Path.Combine(_folder, "to");
-        var moved = Path.Combine(_folder, "moved");
-        var old = _source[1].AddressOf(ConnectModule.Port)!;
-        var own = _own[1].AddressOf(ConnectModule.Port)!;
-        await File.WriteAllLinesAsync(from, ["1", "2"]);
-        await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
-        await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
-        await UntilLinesAsync(to, "1", "2");
-        await StartMirrorAsync("lines", ("connect.url", $"{old}"));
+        var inputFile = Path.Combine(_folder, "from");
+        var outputFile = Path.Combine(_folder, "to");
+        var targetOutputFile = Path.Combine(_folder, "moved");
+        var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
+        await File.WriteAllLinesAsync(inputFile, ["1", "2"]);
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", Connector("FileStreamSource", inputFile, "topic"));
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", Connector("FileStreamSink", outputFile, "topics"));
+        await UntilLinesAsync(outputFile, "1", "2");
+        await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"));
         await UntilNotesAsync(
             "connectors", "in: It is stopped here. To hand it over", "out: It is stopped here. To hand it over");
         Assert.Equal(
             HttpStatusCode.Conflict,
-            (await SendAsync(HttpMethod.Put, own, "connectors/out/resume", succeeds: false)).Status);
+            (await SendAsync(HttpMethod.Put, targetWorker, "connectors/out/resume", succeeds: false)).Status);
         Assert.Contains(
             "connector in writes to lines",
             (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("lines"))).Message);
 
-        await SendAsync(HttpMethod.Patch, own, "connectors/out/config", new JsonObject { ["file"] = moved });
-        await SendAsync(HttpMethod.Patch, old, "connectors/out/config", new JsonObject { ["note"] = "theirs" });
-        await SendAsync(HttpMethod.Patch, old, "connectors/in/config", new JsonObject { ["note"] = "theirs" });
-        await File.AppendAllLinesAsync(from, ["3"]);
-        await UntilLinesAsync(to, "1", "2", "3");
-        await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
-        await SendAsync(HttpMethod.Put, old, "connectors/out/stop");
-        await UntilOffsetsAsync(old, "in", "\"position\":6");
-        await UntilOffsetsAsync(old, "out", "\"kafka_offset\":3");
+        // Change settings on both sides, then stop the connectors on the source and cut over.
+        await SendAsync(HttpMethod.Patch, targetWorker, "connectors/out/config", new JsonObject { ["file"] = targetOutputFile });
+        await SendAsync(HttpMethod.Patch, sourceWorker, "connectors/out/config", new JsonObject { ["note"] = "theirs" });
+        await SendAsync(HttpMethod.Patch, sourceWorker, "connectors/in/config", new JsonObject { ["note"] = "theirs" });
+        await File.AppendAllLinesAsync(inputFile, ["3"]);
+        await UntilLinesAsync(outputFile, "1", "2", "3");
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/stop");
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/stop");
+        await UntilOffsetsAsync(sourceWorker, "in", "\"position\":6");
+        await UntilOffsetsAsync(sourceWorker, "out", "\"kafka_offset\":3");
         await UntilNotesAsync("connectors", "in: It is stopped here. Cut over lines.", "out: It is ready");
         await SwitchAsync("lines");
         await UntilNotesAsync("connectors", "in: It is ready", "out: It is ready");
-        await UntilOffsetsAsync(own, "in", "\"position\":6");
-        await UntilOffsetsAsync(own, "out", "\"kafka_offset\":3");
+        await UntilOffsetsAsync(targetWorker, "in", "\"position\":6");
+        await UntilOffsetsAsync(targetWorker, "out", "\"kafka_offset\":3");
 
-        await File.AppendAllLinesAsync(from, ["4"]);
-        await SendAsync(HttpMethod.Put, own, "connectors/in/resume");
-        await SendAsync(HttpMethod.Put, own, "connectors/out/resume");
-        await UntilLinesAsync(moved, "4");
-        var settings = (await SendAsync(HttpMethod.Get, own, "connectors/in/config")).Body!;
+        // The connectors resume on the target without repeating records.
+        await File.AppendAllLinesAsync(inputFile, ["4"]);
+        await SendAsync(HttpMethod.Put, targetWorker, "connectors/in/resume");
+        await SendAsync(HttpMethod.Put, targetWorker, "connectors/out/resume");
+        await UntilLinesAsync(targetOutputFile, "4");
+        var settings = (await SendAsync(HttpMethod.Get, targetWorker, "connectors/in/config")).Body!;
         Assert.Equal(("theirs", null), ((string?)settings["note"], (string?)settings["milena.mirror.token"]));
         Assert.Equal(4, (await _client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset);
         var stale = JsonNode.Parse(
             """{"offsets":[{"partition":{"kafka_topic":"lines","kafka_partition":0},"offset":{"kafka_offset":0}}]}""");
-        await SendAsync(HttpMethod.Put, own, "connectors/out/stop");
+        await SendAsync(HttpMethod.Put, targetWorker, "connectors/out/stop");
         Assert.Equal(
             HttpStatusCode.Conflict,
-            (await SendAsync(HttpMethod.Patch, own, "connectors/out/offsets?mirror=true", stale, false)).Status);
-        await SendAsync(HttpMethod.Delete, own, "connectors/out");
+            (await SendAsync(HttpMethod.Patch, targetWorker, "connectors/out/offsets?mirror=true", stale, false)).Status);
+        await SendAsync(HttpMethod.Delete, targetWorker, "connectors/out");
 
-        // As a worker with other plug-ins has stored them.
+        // Write connector configs directly, as a worker with different plug-ins would have stored them.
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         await source.SendAsync(
             "connect-configs", "connector-jar", """{"properties":{"connector.class":"com.example.InJava"}}""");
@@ -107,27 +109,27 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task A_source_connector_does_not_get_the_offsets_of_records_that_a_forced_switch_has_left_behind()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
-        var from = Path.Combine(_folder, "from");
-        var old = _source[1].AddressOf(ConnectModule.Port)!;
-        var own = _own[1].AddressOf(ConnectModule.Port)!;
-        await File.WriteAllLinesAsync(from, ["1", "2"]);
-        await SendAsync(HttpMethod.Put, old, "connectors/in/config", Connector("FileStreamSource", from, "topic"));
+        var inputFile = Path.Combine(_folder, "from");
+        var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
+        await File.WriteAllLinesAsync(inputFile, ["1", "2"]);
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", Connector("FileStreamSource", inputFile, "topic"));
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         await UntilWrittenAsync(2);
-        await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
-        await UntilOffsetsAsync(old, "in", "\"position\":4");
-        await StartMirrorAsync("lines", ("connect.url", $"{old}"));
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/stop");
+        await UntilOffsetsAsync(sourceWorker, "in", "\"position\":4");
+        await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"));
         await UntilNotesAsync("connectors", "in: It is stopped here. Cut over lines.");
-        await UntilOffsetsAsync(own, "in", "\"position\":4");
+        await UntilOffsetsAsync(targetWorker, "in", "\"position\":4");
 
         await _client.Admin.SwitchMirrorAsync(Mirror, ["lines"], now: true, Wait.Timeout);
-        await File.AppendAllLinesAsync(from, ["3"]);
-        await SendAsync(HttpMethod.Put, old, "connectors/in/resume");
+        await File.AppendAllLinesAsync(inputFile, ["3"]);
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/resume");
         await UntilWrittenAsync(3);
-        await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
-        await UntilOffsetsAsync(old, "in", "\"position\":6");
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/stop");
+        await UntilOffsetsAsync(sourceWorker, "in", "\"position\":6");
         await UntilNotesAsync("connectors", "in: It is stopped here. The source has records in lines");
-        await UntilOffsetsAsync(own, "in", "\"position\":4");
+        await UntilOffsetsAsync(targetWorker, "in", "\"position\":4");
 
         Task UntilWrittenAsync(long count) => Wait.UntilAsync(
             async () => (await source.Admin.ListTopicsAsync()).Any(topic => topic.Name == "lines")
@@ -140,9 +142,9 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
         const string Pending = "in: It is stopped here. Cut over lines. Its newest offsets are pending until its records have arrived: lines-0";
-        var from = Path.Combine(_folder, "from");
-        var old = _source[1].AddressOf(ConnectModule.Port)!;
-        var own = _own[1].AddressOf(ConnectModule.Port)!;
+        var inputFile = Path.Combine(_folder, "from");
+        var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
         await using var source = MilenaClient.Connect(_source.BootstrapServers);
         var compacted = new Dictionary<string, string>
         {
@@ -152,26 +154,26 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         };
         await source.Admin.CreateTopicAsync("lines", 1, configs: compacted);
         await source.SendAsync("lines", "pears", "1");
-        await StartMirrorAsync("lines", ("connect.url", $"{old}"), ("max.bytes.per.second", "20000"));
-        await Wait.UntilAsync(async () => await EndAsync(_client) == 1, () => "the first record has arrived");
+        await StartMirrorAsync("lines", ("connect.url", $"{sourceWorker}"), ("max.bytes.per.second", "20000"));
+        await Wait.UntilAsync(async () => await GetEndOffsetAsync(_client) == 1, () => "the first record has arrived");
         await _client.Admin.PauseMirrorAsync(Mirror, ["lines"]);
         await _own.WhenMetadataIsAppliedAsync();
 
-        var connector = Connector("FileStreamSource", from, "topic");
+        var connector = Connector("FileStreamSource", inputFile, "topic");
         connector["key.converter"] = "org.apache.kafka.connect.storage.StringConverter";
         connector["transforms"] = "field,key";
         connector["transforms.field.type"] = "org.apache.kafka.connect.transforms.HoistField$Value";
         connector["transforms.field.field"] = "line";
         connector["transforms.key.type"] = "org.apache.kafka.connect.transforms.ValueToKey";
         connector["transforms.key.fields"] = "line";
-        await File.WriteAllLinesAsync(from, ["apples"]);
-        await SendAsync(HttpMethod.Put, old, "connectors/in/config", connector);
-        await Wait.UntilAsync(async () => await EndAsync(source) == 2, () => "the connector has written its line");
-        await SendAsync(HttpMethod.Put, old, "connectors/in/stop");
-        await UntilOffsetsAsync(old, "in", "\"position\":7");
+        await File.WriteAllLinesAsync(inputFile, ["apples"]);
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/config", connector);
+        await Wait.UntilAsync(async () => await GetEndOffsetAsync(source) == 2, () => "the connector has written its line");
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/in/stop");
+        await UntilOffsetsAsync(sourceWorker, "in", "\"position\":7");
         await UntilNotesAsync("connectors", $"{Pending} up to offset 1.");
 
-        // At the mirror's rate, the replacement needs minutes.
+        // With this filler ahead of it, the replacement record takes minutes to arrive at the throttled rate.
         for (var filler = 0; filler < 40; filler++)
         {
             await source.SendAsync("lines", $"{filler}", new string('x', 100_000));
@@ -180,14 +182,14 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         await source.SendAsync("lines", "Struct{line=apples}", "replacement");
         await Wait.UntilAsync(IsReplacedAsync, () => "the source has removed the connector's record");
         await _client.Admin.ResumeMirrorAsync(Mirror, ["lines"]);
-        await UntilNotesAsync("connectors", $"{Pending} up to offset {await EndAsync(source) - 1}.");
-        Assert.Empty((await SendAsync(HttpMethod.Get, own, "connectors/in/offsets")).Body!["offsets"]!.AsArray());
+        await UntilNotesAsync("connectors", $"{Pending} up to offset {await GetEndOffsetAsync(source) - 1}.");
+        Assert.Empty((await SendAsync(HttpMethod.Get, targetWorker, "connectors/in/offsets")).Body!["offsets"]!.AsArray());
 
         await _client.Admin.ChangeMirrorAsync(
             Mirror, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
-        await UntilOffsetsAsync(own, "in", "\"position\":7");
+        await UntilOffsetsAsync(targetWorker, "in", "\"position\":7");
 
-        static async Task<long?> EndAsync(MilenaClient client) =>
+        static async Task<long?> GetEndOffsetAsync(MilenaClient client) =>
             (await client.Admin.ListOffsetsAsync("lines", OffsetSpec.Latest))[0].Offset;
 
         async Task<bool> IsReplacedAsync()
@@ -204,9 +206,9 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     public async Task A_forced_switch_moves_a_sink_past_the_records_that_arrived_after_the_last_round()
     {
         Skip.IfNot(TestProfile.IsNightly, "It needs two nodes with workers of its own.");
-        var to = Path.Combine(_folder, "to");
-        var old = _source[1].AddressOf(ConnectModule.Port)!;
-        var own = _own[1].AddressOf(ConnectModule.Port)!;
+        var outputFile = Path.Combine(_folder, "to");
+        var sourceWorker = _source[1].AddressOf(ConnectModule.Port)!;
+        var targetWorker = _own[1].AddressOf(ConnectModule.Port)!;
         await using (var source = MilenaClient.Connect(_source.BootstrapServers))
         {
             await source.SendAsync("lines", "0", "1");
@@ -216,11 +218,11 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             await source.SendAsync("lines", "0", "2");
         }
 
-        await SendAsync(HttpMethod.Put, old, "connectors/out/config", Connector("FileStreamSink", to, "topics"));
-        await UntilLinesAsync(to, "1", "2");
-        await SendAsync(HttpMethod.Put, old, "connectors/out/pause");
-        await UntilOffsetsAsync(old, "out", "\"kafka_offset\":2");
-        await _client.Admin.ChangeMirrorAsync(Mirror, new Dictionary<string, string?> { ["connect.url"] = $"{old}" });
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/config", Connector("FileStreamSink", outputFile, "topics"));
+        await UntilLinesAsync(outputFile, "1", "2");
+        await SendAsync(HttpMethod.Put, sourceWorker, "connectors/out/pause");
+        await UntilOffsetsAsync(sourceWorker, "out", "\"kafka_offset\":2");
+        await _client.Admin.ChangeMirrorAsync(Mirror, new Dictionary<string, string?> { ["connect.url"] = $"{sourceWorker}" });
         await UntilNotesAsync(
             "connectors", "out: It is stopped here. To hand it over, stop it at the source. Its last offsets");
         await _client.Admin.ResumeMirrorAsync(Mirror, ["lines"]);
@@ -231,7 +233,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
 
         await _client.Admin.SwitchMirrorAsync(Mirror, ["lines"], now: true, Wait.Timeout);
 
-        await UntilOffsetsAsync(own, "out", "\"kafka_offset\":2");
+        await UntilOffsetsAsync(targetWorker, "out", "\"kafka_offset\":2");
     }
 
     [SkippableFact]
@@ -239,14 +241,14 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     {
         Skip.IfNot(
             TestProfile.IsNightly, "The tests of the registry and of the SQL server show the same without nodes.");
-        using var old = new SqlClient(new HttpClient { BaseAddress = _source[1].AddressOf(SqlModule.Port) });
-        using var own = new SqlClient(new HttpClient { BaseAddress = _own[1].AddressOf(SqlModule.Port) });
+        using var sourceSql = new SqlClient(new HttpClient { BaseAddress = _source[1].AddressOf(SqlModule.Port) });
+        using var targetSql = new SqlClient(new HttpClient { BaseAddress = _own[1].AddressOf(SqlModule.Port) });
         await SendAsync(
             HttpMethod.Post,
             _own[1].AddressOf(RegistryModule.Port)!,
             "subjects/mine/versions",
             new JsonObject { ["schema"] = "\"int\"" });
-        await old.ExecuteAsync(
+        await sourceSql.ExecuteAsync(
             "CREATE STREAM things (n INT) WITH (KAFKA_TOPIC='things', VALUE_FORMAT='AVRO', PARTITIONS=2);"
                 + "CREATE STREAM big AS SELECT * FROM things WHERE n > 1; INSERT INTO things VALUES (1); INSERT INTO things VALUES (2);");
         await UntilRowsAsync(_source, "[2]");
@@ -263,7 +265,7 @@ public sealed class MirroredServiceTests : IAsyncLifetime
         Assert.Contains(
             "PAUSE CSAS_BIG_1;", (await Assert.ThrowsAsync<MirrorRejectedException>(() => SwitchAsync("BIG"))).Message);
 
-        await old.ExecuteAsync("PAUSE CSAS_BIG_1;");
+        await sourceSql.ExecuteAsync("PAUSE CSAS_BIG_1;");
         await Wait.WhenAsync(
             _source.NextChange,
             async () =>
@@ -273,14 +275,15 @@ public sealed class MirroredServiceTests : IAsyncLifetime
                     == 0;
             },
             () => "the query has paused");
-        await old.ExecuteAsync("INSERT INTO things VALUES (3);");
+        await sourceSql.ExecuteAsync("INSERT INTO things VALUES (3);");
         await SwitchAsync("BIG");
-        await old.ExecuteAsync("INSERT INTO things VALUES (4);");
+        await sourceSql.ExecuteAsync("INSERT INTO things VALUES (4);");
         await UntilRowsAsync(_own, "[2]", "[3]", "[4]");
         await SwitchAsync("things");
-        await own.ExecuteAsync("INSERT INTO things VALUES (5);");
+        await targetSql.ExecuteAsync("INSERT INTO things VALUES (5);");
         await UntilRowsAsync(_own, "[2]", "[3]", "[4]", "[5]");
 
+        // During failback, a schema registered on the target is copied to the source.
         await _client.Admin.ReturnMirrorTopicsAsync(Mirror, ["things"], finish: false);
         var key = await SendAsync(
             HttpMethod.Post,
@@ -363,7 +366,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
             .Contains(part, StringComparison.Ordinal),
         () => $"{connector} has the offset {part}");
 
-    private async Task<List<string>> UntilNotesAsync(string kind, params string[] beginnings)
+    /// <summary>Waits until the mirror's status notes for one kind of resource start with the given texts.</summary>
+    private async Task<List<string>> UntilNotesAsync(string kind, params string[] expectedPrefixes)
     {
         var notes = new List<string>();
         var error = default(string);
@@ -374,8 +378,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
                     mirrorRound => mirrorRound.Kind == kind);
                 notes = [.. round?.Notes.Select(note => $"{note.Subject}: {note.Text}") ?? []];
                 error = round?.Error;
-                return notes.Count == beginnings.Length
-                    && notes.Zip(beginnings)
+                return notes.Count == expectedPrefixes.Length
+                    && notes.Zip(expectedPrefixes)
                         .All(entry => entry.First.StartsWith(entry.Second, StringComparison.Ordinal));
             },
             () => string.Join('\n', [error, .. notes]));

@@ -11,7 +11,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Services;
 
 /// <summary>
-/// Node 1 serves the registry, node 2 leads a topic that demands schemas, and node 3 holds the registry's topic.
+/// Node 1 serves the registry, node 2 leads a topic with schema validation, and node 3 hosts the registry's topic.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class RemoteSchemaValidationTests
@@ -22,12 +22,12 @@ public sealed class RemoteSchemaValidationTests
     public async Task A_leader_looks_schemas_up_in_the_order_of_the_records_and_has_producers_wait_while_it_cannot()
     {
         await using var cluster = new InProcessCluster(1, 2, 3) { Modules = NodeModules.All };
-        // One replica: the schemas are out of reach when their node is.
-        string[] alone = ["--set", "offsets.topic.replication.factor=1"];
+        // With a single replica, the schemas become unavailable when node 3 stops.
+        string[] singleReplica = ["--set", "offsets.topic.replication.factor=1"];
         await Task.WhenAll(
-            cluster.StartAsync(1, more: ["--registry-listen", "127.0.0.1:0", .. alone]),
-            cluster.StartAsync(2, more: alone),
-            cluster.StartAsync(3, more: alone));
+            cluster.StartAsync(1, more: ["--registry-listen", "127.0.0.1:0", .. singleReplica]),
+            cluster.StartAsync(2, more: singleReplica),
+            cluster.StartAsync(3, more: singleReplica));
         await cluster[1].WhenBrokersAreAsync(1, 2, 3);
         Create(cluster, "_schemas", on: 3, new() { Name = "cleanup.policy", Value = "compact" });
         Create(cluster, Topic, on: 2, new() { Name = "confluent.value.schema.validation", Value = "true" });
@@ -39,7 +39,7 @@ public sealed class RemoteSchemaValidationTests
             const int Records = 200;
             for (var record = 0; record < Records; record++)
             {
-                // Now and then the leader meets a schema that it has not read yet, while others follow at once.
+                // Every 50th record has a new schema that the leader must look up. Later records must not overtake it.
                 var schema = record % 50 == 0
                     ? await RegisterAsync(cluster, $$"""{"type":"fixed","name":"F{{record}}","size":1}""")
                     : known;
@@ -57,7 +57,7 @@ public sealed class RemoteSchemaValidationTests
 
         await cluster.StopAsync(3);
         Assert.Equal(ErrorCode.None, cluster.Produce(2, Topic, batch: Batch(known)));
-        // Until its connection has heard that node 3 is away, the leader takes what it has read for all that there is.
+        // Schema 99999 does not exist. Until the leader notices that node 3 is down, it treats its cache as complete.
         await Wait.UntilAsync(
             () => cluster.Produce(2, Topic, batch: Batch(99999)) == ErrorCode.NotEnoughReplicas,
             () => "the producer has to wait");
@@ -103,6 +103,7 @@ public sealed class RemoteSchemaValidationTests
             .Build();
     }
 
+    /// <summary>Returns the magic byte 0, the four-byte schema id, and one byte of data.</summary>
     private static byte[] FrameWithSchemaId(int id)
     {
         var bytes = new byte[6];

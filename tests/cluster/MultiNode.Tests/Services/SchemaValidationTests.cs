@@ -12,7 +12,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
 
-/// <summary>Topics that take only records whose schemas the registry knows.</summary>
+/// <summary>Tests topics that accept only records with registered schemas.</summary>
 public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : IClassFixture<SchemaValidationTests.Node>
 {
     private const string Prefix = "io.confluent.kafka.serializers.subject.";
@@ -57,17 +57,17 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
     public async Task A_value_passes_when_its_subject_has_its_schema()
     {
         var topic = await node.TopicAsync(("confluent.value.schema.validation", "true"));
-        var elsewhere = await node.RegisterAsync($"{topic}-other", """{"type":"fixed","name":"F","size":3}""");
+        var otherSubjectId = await node.RegisterAsync($"{topic}-other", """{"type":"fixed","name":"F","size":3}""");
         var id = await node.RegisterAsync($"{topic}-value", "\"long\"");
         Assert.Equal(0, (await SendAsync(topic, null, FrameWithSchemaId(id))).Offset);
         Assert.Contains(
             $"The value names schema 99999, which is not registered under the subject {topic}-value.",
             await AssertRejectedAsync(topic, null, FrameWithSchemaId(99999)));
         Assert.Contains(
-            $"schema {elsewhere}, which is not registered",
-            await AssertRejectedAsync(topic, null, FrameWithSchemaId(elsewhere)));
+            $"schema {otherSubjectId}, which is not registered",
+            await AssertRejectedAsync(topic, null, FrameWithSchemaId(otherSubjectId)));
         Assert.Contains("The value names no schema", await AssertRejectedAsync(topic, null, "plain text"u8.ToArray()));
-        // Tombstones are no data, and nothing is asked of the keys.
+        // Tombstones are not validated, and key validation is off.
         Assert.Equal(1, (await SendAsync(topic, "any key"u8.ToArray(), null)).Offset);
     }
 
@@ -88,7 +88,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             new Uri($"/subjects/{topic}-value/versions/latest", UriKind.Relative)))
             .GetProperty("id").GetInt32();
         (await http.DeleteAsync(new Uri($"/subjects/{topic}-value", UriKind.Relative))).Dispose();
-        // The registry that responds has read the deletion, and the one that looks at records does so a moment later.
+        // The registry instance that validates records sees the deletion slightly later than the HTTP one.
         string? error = null;
         await Wait.UntilAsync(
             () => (error = FindError(topic, FrameWithSchemaId(newest))) is not null,
@@ -126,6 +126,8 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             0,
             (await node.Client.SendAsync(
                 topic, (byte[]?)null, "bare data"u8.ToArray(), [new("__value_schema_id", header)])).Offset);
+
+        // Corrupt the GUID, so that it no longer identifies a schema.
         header[5]++;
         var rejected = await Assert.ThrowsAsync<ClientException>(
             () => node.Client.SendAsync(
@@ -198,9 +200,9 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
             await node.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(without)),
             config => config.Key.StartsWith("confluent.", StringComparison.Ordinal));
         Assert.Equal("id", node.Cluster.SettingOf(1, without, "milena.schema.validation"));
-        var alone =
+        var error =
             await Assert.ThrowsAsync<ClientException>(() => node.TopicAsync(("milena.schema.validation", "full")));
-        Assert.Contains("set confluent.value.schema.validation", alone.Message);
+        Assert.Contains("set confluent.value.schema.validation", error.Message);
     }
 
     private async Task<RecordPosition> SendAsync(string topic, byte[]? key, byte[]? value) =>
@@ -213,7 +215,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         return rejected.Message;
     }
 
-    /// <returns>Null where the record is taken.</returns>
+    /// <returns>The error message, or null if the record is accepted.</returns>
     private string? FindError(string topic, byte[] value)
     {
         try
@@ -227,6 +229,7 @@ public sealed class SchemaValidationTests(SchemaValidationTests.Node node) : ICl
         }
     }
 
+    /// <summary>Returns the magic byte 0, the four-byte schema id, and one byte of data.</summary>
     private static byte[] FrameWithSchemaId(int id)
     {
         var bytes = new byte[6];

@@ -8,7 +8,7 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Services;
 
 /// <summary>
-/// Nodes that stop together find no coordinator that could note that they have left the groups of their queries.
+/// When all nodes stop together, no coordinator is left to record that their queries left the consumer groups.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class SqlRestartTests
@@ -38,20 +38,20 @@ public sealed class SqlRestartTests
             CREATE TABLE counts AS SELECT colour, COUNT(*) AS n FROM parts GROUP BY colour;
             """);
         created.EnsureSuccessStatusCode();
-        var before = await MembersOnceAllHaveJoinedAsync([]);
-        await CountAsync(1);
+        var before = await WaitForNewMembersAsync([]);
+        await InsertAndExpectCountAsync(1);
 
         await Task.WhenAll(Nodes.Select(cluster.StopAsync));
         await Task.WhenAll(Nodes.Select(id => cluster.StartAsync(id, more: Settings)));
-        var after = await MembersOnceAllHaveJoinedAsync([.. before.Select(member => member.Id)]);
+        var after = await WaitForNewMembersAsync([.. before.Select(member => member.Id)]);
         Assert.Equal(
             ["node1", "node2", "node3"], after.Select(member => member.InstanceId).Order(StringComparer.Ordinal));
-        await CountAsync(2);
+        await InsertAndExpectCountAsync(2);
 
         Task<HttpResponseMessage> PostAsync(string path, string ksql) =>
             http.PostAsJsonAsync(new Uri(cluster[1].AddressOf(SqlModule.Port)!, path), new { ksql });
 
-        async Task<IReadOnlyList<MemberDescription>> MembersOnceAllHaveJoinedAsync(HashSet<string> old)
+        async Task<IReadOnlyList<MemberDescription>> WaitForNewMembersAsync(HashSet<string> oldMemberIds)
         {
             await using var client = cluster[1].CreateClient();
             IReadOnlyList<MemberDescription> members = [];
@@ -61,13 +61,13 @@ public sealed class SqlRestartTests
                 {
                     members = (await client.Admin.DescribeGroupsAsync([Group])).Values.GetValueOrDefault(Group)?.Members
                         ?? [];
-                    return members.Count(member => !old.Contains(member.Id)) == Nodes.Length;
+                    return members.Count(member => !oldMemberIds.Contains(member.Id)) == Nodes.Length;
                 },
                 () => $"all nodes are members: {string.Join(", ", members)}");
             return members;
         }
 
-        async Task CountAsync(int count)
+        async Task InsertAndExpectCountAsync(int count)
         {
             using var inserted = await PostAsync("/ksql", "INSERT INTO parts VALUES ('RED');");
             inserted.EnsureSuccessStatusCode();

@@ -20,24 +20,24 @@ public sealed class FollowerCatchUpSpec() : MultiNodeSpec(First, Second, Third, 
                 await client.SendAsync(10);
             }, Client);
             await EnterBarrierAsync("records-acknowledged");
-            var returning = await AwaitLeaderAsync(SpecClient.Topic);
+            var oldLeader = await AwaitLeaderAsync(SpecClient.Topic);
 
-            await RunOnAsync(() => Node.KillAsync(), returning);
+            await RunOnAsync(() => Node.KillAsync(), oldLeader);
             await RunOnAsync(
                 () => Node.ExpectPartitionAsync(SpecClient.Topic, partition => partition.Isr.Length == 2),
-                InitialVotersExcept(returning));
+                InitialVotersExcept(oldLeader));
             await EnterBarrierAsync("out-of-sync");
 
             await RunOnAsync(() => client!.SendAsync(50), Client);
             await EnterBarrierAsync("records-missed");
 
-            await RunOnAsync(() => Node.StartAsync(), returning);
+            await RunOnAsync(() => Node.StartAsync(), oldLeader);
             await EnterBarrierAsync("restarted");
 
             await RunOnAsync(async () =>
             {
                 var inSync = await Node.ExpectPartitionAsync(SpecClient.Topic, partition => partition.Isr.Length == 3);
-                Assert.NotEqual(returning.NodeId, inSync.Leader);
+                Assert.NotEqual(oldLeader.NodeId, inSync.Leader);
                 var replica = Node.ReplicaOf(SpecClient.Topic);
                 Assert.Equal(60, replica.Log.LogEndOffset);
                 Assert.Equal(new EpochEnd(0, 10), replica.EndOffsetForEpoch(0));

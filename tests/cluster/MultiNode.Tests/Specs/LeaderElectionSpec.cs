@@ -8,7 +8,7 @@ public sealed class LeaderElectionSpec() : MultiNodeSpec(First, Second, Third, C
 {
     private static readonly RoleName Client = new("client");
 
-    /// <summary>After this silence a node is unreachable.</summary>
+    /// <summary>A node is considered unreachable after 4 seconds without a heartbeat.</summary>
     protected override string[] Settings => ["broker.session.timeout.ms=4000"];
 
     [Fact]

@@ -5,8 +5,8 @@ using Milena.MultiNode.Tests.Specs.Kit;
 namespace Milena.MultiNode.Tests.Specs;
 
 /// <summary>
-/// One client lives through every change of the cluster. It writes during each change, and reads each record once in a
-/// group.
+/// A single client stays connected through each kind of membership change. It writes during each change, and reads
+/// every record exactly once through a consumer group.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class RemotingClientSpec() : MultiNodeSpec(First, Second, Third, Fourth, Client)
@@ -61,7 +61,8 @@ public sealed class RemotingClientSpec() : MultiNodeSpec(First, Second, Third, F
         });
 
     /// <summary>
-    /// A second member begins a rebalance, and leaves again when the next coordinator has completed it.
+    /// Starts a rebalance by adding a second member, and kills the coordinator. The second member leaves after the
+    /// new coordinator has completed the rebalance.
     /// </summary>
     private async Task FailOverDuringRebalanceAsync(RoleName coordinator, SpecClient? client, GroupMember? member)
     {

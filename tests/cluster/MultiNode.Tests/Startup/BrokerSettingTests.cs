@@ -60,14 +60,14 @@ public sealed class BrokerSettingTests
     {
         await using var cluster = await InProcessCluster.StartedAsync();
         cluster.CreateTopic(1, "orders", replicationFactor: 1);
-        const string OfListener = "listener.name.apps.ssl.client.auth";
-        Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, broker: 1, OfListener, "required"));
+        const string ListenerSetting = "listener.name.apps.ssl.client.auth";
+        Assert.Equal(ErrorCode.None, cluster.ConfigureBroker(1, broker: 1, ListenerSetting, "required"));
         (ConfigResourceType Type, string Resource, string Name, string Text)[] samples =
         [
             (ConfigResourceType.Topic, "orders", "retention.ms", "How long records are kept"),
             (ConfigResourceType.Broker, "1", "log.retention.hours", "retention.ms, in hours"),
             (ConfigResourceType.Broker, "1", "broker.session.timeout.ms", "If it is not set, 1500 applies."),
-            (ConfigResourceType.Broker, "1", OfListener, "show a certificate"),
+            (ConfigResourceType.Broker, "1", ListenerSetting, "show a certificate"),
             (ConfigResourceType.Group, "billing", "share.auto.offset.reset", "Where a share group begins"),
             (ConfigResourceType.ClientMetrics, "producers", "interval.ms", "push their metrics"),
         ];

@@ -12,7 +12,8 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Startup;
 
 /// <summary>
-/// A node without a broker keeps running while its cluster loses records, or another cluster takes the address.
+/// Tests a running node without the broker role when its cluster loses records, or is replaced by another cluster at
+/// the same address.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ChangedClusterTests : IDisposable
@@ -51,13 +52,13 @@ public sealed class ChangedClusterTests : IDisposable
             Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "kept"));
             await LoseWritesAsync(
                 cluster, async () => Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(node, "lost")));
-            // At once, so that the node may not have noticed the loss yet.
+            // Send immediately, possibly before the node has noticed the loss.
             Assert.Equal(HttpStatusCode.BadRequest, await CreateStreamAsync(node, "next"));
             await _logs.WhenLoggedAsync("has lost SQL statements");
         }
 
-        await using var again = await StartAsync("sql");
-        Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(again, "lost"));
+        await using var restarted = await StartAsync("sql");
+        Assert.Equal(HttpStatusCode.OK, await CreateStreamAsync(restarted, "lost"));
     }
 
     [Fact]
@@ -82,15 +83,15 @@ public sealed class ChangedClusterTests : IDisposable
         _folder.Delete(recursive: true);
     }
 
-    /// <summary>The broker comes back without what was written meanwhile, as after a power cut.</summary>
+    /// <summary>Runs the write, then restarts the broker from an earlier copy of its data to simulate a power failure.</summary>
     private async Task LoseWritesAsync(InProcessCluster cluster, Func<Task> write)
     {
         var data = cluster.FolderOf(1);
-        var earlier = Path.Combine(_folder.FullName, "earlier");
+        var backup = Path.Combine(_folder.FullName, "earlier");
         await cluster.StopAsync(1);
         foreach (var file in Directory.GetFiles(data, "*", SearchOption.AllDirectories))
         {
-            var copy = Path.Combine(earlier, Path.GetRelativePath(data, file));
+            var copy = Path.Combine(backup, Path.GetRelativePath(data, file));
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy);
         }
@@ -99,13 +100,12 @@ public sealed class ChangedClusterTests : IDisposable
         await write();
         await cluster.StopAsync(1);
         Directory.Delete(data, recursive: true);
-        Directory.Move(earlier, data);
+        Directory.Move(backup, data);
         await cluster.StartAsync(1, more: BrokerOptions);
     }
 
     /// <summary>
-    /// The service may still be starting, or not have found the broker again. Registering a schema twice changes
-    /// nothing.
+    /// Registers a schema, retrying while the service starts or reconnects to the broker. Registration is idempotent.
     /// </summary>
     private async Task<int> RegisterAsync(MilenaNode node, string type)
     {

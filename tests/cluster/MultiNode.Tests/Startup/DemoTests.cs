@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>What a newcomer sees first: <c>milena demo</c>.</summary>
+/// <summary>Tests the <c>milena demo</c> command.</summary>
 [Trait("Set", "Full")]
 public sealed class DemoTests
 {

@@ -52,6 +52,7 @@ public sealed class DurabilitySettingsTests
             await client.SendAsync<string, string>("orders", null, value);
         }
 
+        // Corrupt one byte of the second record on disk.
         var segment = LogFiles.Path(
             cluster[1].Replicas.Find(new TopicPartition("orders", 0))!.Log.Folder, 0, LogFiles.LogSuffix);
         using (var file = PhysicalDisk.Instance.Open(segment, FileOpenMode.Existing))

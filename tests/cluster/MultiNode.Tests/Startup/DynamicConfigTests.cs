@@ -10,7 +10,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>Log levels and listeners change by the requests that Kafka's tools send.</summary>
+/// <summary>Tests changing log levels and listeners at run time, with the requests that Kafka's tools send.</summary>
 public sealed class DynamicConfigTests
 {
     private const sbyte Broker = 4;
@@ -23,8 +23,8 @@ public sealed class DynamicConfigTests
     {
         var oldPort = FreePorts.One();
         var newPort = FreePorts.One();
-        using var kept = new CapturedLogs();
-        using var logs = new StandardErrorLogs(LogLevel.Error, TimeProvider.System, also: kept);
+        using var captured = new CapturedLogs();
+        using var logs = new StandardErrorLogs(LogLevel.Error, TimeProvider.System, also: captured);
         await using var cluster = new InProcessCluster();
         var node = await StartAsync();
         await using (var client = node.CreateClient())
@@ -34,6 +34,7 @@ public sealed class DynamicConfigTests
 
         var epochs = Epochs();
 
+        // Change log levels. A request with an invalid entry changes nothing.
         Assert.Equal(("ERROR", "ERROR"), (Levels()["root"], Levels()["Milena.Node"]));
         Assert.Equal(ErrorCode.InvalidConfig, Alter(Loggers, ("Milena", "WARN"), ("Milena.Node", "LOUD")).ErrorCode);
         Assert.Equal(ErrorCode.InvalidConfig, Alter(Loggers, ("kafka.server", "WARN")).ErrorCode);
@@ -42,6 +43,7 @@ public sealed class DynamicConfigTests
         Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena", "WARN"), ("Milena.Network", "OFF")).ErrorCode);
         Assert.Equal(("ERROR", "WARN", "OFF"), (Levels()["root"], Levels()["Milena.Node"], Levels()["Milena.Network"]));
 
+        // Invalid listener changes are rejected with a reason.
         var map = (Map, "PLAINTEXT:PLAINTEXT,NEW:PLAINTEXT");
         var listeners = ("listeners", $"{Own},NEW://127.0.0.1:{newPort}");
         Assert.Contains("no security protocol", Alter(Broker, listeners).ErrorMessage);
@@ -55,15 +57,16 @@ public sealed class DynamicConfigTests
             Assert.Contains("Cannot listen", Alter(Broker, map, listeners).ErrorMessage);
         }
 
+        // Replace listener OLD with listener NEW.
         Assert.Equal(ErrorCode.None, Alter(Broker, map, listeners).ErrorCode);
         await WhenAdvertisedAsync($"127.0.0.1:{newPort}");
-        Assert.Null(Registered("OLD"));
-        // Its port is free again.
+        Assert.Null(GetRegisteredAddress("OLD"));
+        // Binding succeeds only if the old listener has released its port.
         Occupy(oldPort).Dispose();
         Assert.Contains(
-            kept.Messages, message => message.StartsWith("Listener OLD: it is closed", StringComparison.Ordinal));
+            captured.Messages, message => message.StartsWith("Listener OLD: it is closed", StringComparison.Ordinal));
 
-        // Another advertised address closes no connection.
+        // Changing the advertised address keeps existing connections open.
         using (var open = new WireClient("127.0.0.1", newPort))
         {
             Assert.Equal(ErrorCode.None, Alter(Broker, ("advertised.listeners", "NEW://localhost:19092")).ErrorCode);
@@ -75,7 +78,7 @@ public sealed class DynamicConfigTests
         Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena", null)).ErrorCode);
         Assert.Equal("ERROR", Levels()["Milena.Node"]);
 
-        // A port that is taken at a restart keeps neither the node from starting nor the listener from coming later.
+        // If the listener's port is in use during a restart, the node still starts, and opens the listener later.
         Assert.Equal(ErrorCode.None, Alter(Broker, ("num.recovery.threads.per.data.dir", "7")).ErrorCode);
         Assert.Equal(ErrorCode.None, Alter(Loggers, ("Milena.Node", "WARN")).ErrorCode);
         await cluster.StopAsync(1);
@@ -86,12 +89,12 @@ public sealed class DynamicConfigTests
             Assert.Equal(["PLAINTEXT"], node.Bound.Select(entry => entry.Listener.Name));
         }
 
-        Assert.Contains(kept.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
+        Assert.Contains(captured.Messages, message => message.EndsWith("by 7 threads", StringComparison.Ordinal));
         await WhenAdvertisedAsync("localhost:19092");
         Assert.Equal(
             ErrorCode.None, Alter(Broker, (Map, null), ("listeners", null), ("advertised.listeners", null)).ErrorCode);
         await cluster.WhenAsync(
-            () => Registered("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
+            () => GetRegisteredAddress("OLD") == $"127.0.0.1:{oldPort}", () => "the configured listener is back");
 
         Task<MilenaNode> StartAsync() => cluster.StartAsync(
             1,
@@ -106,7 +109,7 @@ public sealed class DynamicConfigTests
             (node.Metadata.Current.Brokers[1].Epoch,
                 node.Metadata.Current.FindTopic("orders")!.Partitions[0].LeaderEpoch);
 
-        string? Registered(string listener) =>
+        string? GetRegisteredAddress(string listener) =>
             node.Metadata.Current.Brokers[1].EndPoint(listener) is { } at ? $"{at.Host}:{at.Port}" : null;
 
         Dictionary<string, string?> Levels()
@@ -126,7 +129,7 @@ public sealed class DynamicConfigTests
 
         async Task WhenAdvertisedAsync(string address)
         {
-            await cluster.WhenAsync(() => Registered("NEW") == address, () => $"{address} is registered");
+            await cluster.WhenAsync(() => GetRegisteredAddress("NEW") == address, () => $"{address} is registered");
             using var client = new WireClient("127.0.0.1", newPort);
             var reported = Assert.Single(
                 ((MetadataResponse)client.Ask(ApiKey.Metadata, 12, new MetadataRequest())!).Brokers);

@@ -8,7 +8,7 @@ internal sealed class BarrierCoordinator(IReadOnlyList<RoleName> roles)
     private TaskCompletionSource<long> _passed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string _name = "";
 
-    /// <returns>The highest offset that a role has entered with.</returns>
+    /// <returns>The highest metadata offset that any role passed to this barrier.</returns>
     /// <exception cref="InvalidOperationException">Other roles wait at another barrier.</exception>
     public Task<long> EnterAsync(RoleName role, string name, long offset)
     {

@@ -76,7 +76,7 @@ public sealed class GroupMember : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    /// <summary>Commits each record before it reports it.</summary>
+    /// <summary>Reads records, and commits each one before reporting it to the probe.</summary>
     private async Task ReadAsync()
     {
         try
@@ -94,7 +94,7 @@ public sealed class GroupMember : IAsyncDisposable
         }
         catch (ClientException e)
         {
-            // The waiting expectation fails with it.
+            // Send the exception to both probes, so that a pending expectation fails and shows it.
             _records.Ref.Tell(e, ActorRefs.NoSender);
             _assignments.Ref.Tell(e, ActorRefs.NoSender);
         }

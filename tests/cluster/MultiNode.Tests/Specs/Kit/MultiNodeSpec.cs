@@ -9,11 +9,11 @@ using Milena.Support.Nodes;
 namespace Milena.MultiNode.Tests.Specs.Kit;
 
 /// <summary>
-/// A spec whose body runs once for each role, all roles at the same time. Each node role has a whole node.
+/// A spec whose body runs concurrently, once for each role. Each role with a node id runs a complete node.
 /// </summary>
 /// <remarks>
-/// The nodes with the ids 1 to 3 found the cluster. When one role fails, the others stop waiting, and the spec reports
-/// it.
+/// Nodes 1 to 3 bootstrap the cluster. When one role fails, the other roles stop waiting, and the spec reports the
+/// first failure.
 /// </remarks>
 public abstract class MultiNodeSpec : TestKit, INoImplicitSender
 {
@@ -44,7 +44,7 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
     /// <summary>Cancelled when a role has failed.</summary>
     protected CancellationToken Aborted { get; private set; }
 
-    /// <summary>Further settings of all nodes.</summary>
+    /// <summary>Additional settings for all nodes.</summary>
     protected virtual string[] Settings => [];
 
     protected async Task RunSpecAsync(Func<Task> spec)
@@ -104,8 +104,8 @@ public abstract class MultiNodeSpec : TestKit, INoImplicitSender
         roles.Contains(Myself) ? part() : Task.CompletedTask;
 
     /// <summary>
-    /// Waits until all roles have entered this barrier, and until this role's node has applied the metadata that any
-    /// node had when it entered.
+    /// Waits until all roles have entered this barrier. Then waits until this role's node has caught up with the
+    /// highest metadata offset that any node had on entering.
     /// </summary>
     protected async Task EnterBarrierAsync(string name)
     {

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Specs.Kit;
 
-/// <summary>A client that writes the numbers from 0 on to the first partition of one topic.</summary>
+/// <summary>A client that writes the numbers 0, 1, 2 and so on to the first partition of one topic.</summary>
 public sealed class SpecClient(MilenaClient client, Func<TestProbe> createProbe, CancellationToken aborted)
     : IAsyncDisposable
 {

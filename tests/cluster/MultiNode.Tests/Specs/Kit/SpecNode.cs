@@ -12,8 +12,8 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Specs.Kit;
 
-/// <summary>The node of one role, and probes for its events. The only class of the specs that touches a node.</summary>
-/// <remarks>As in the program, a node that asks to be started again is started again. The probes outlive it.</remarks>
+/// <summary>The node of one role, with probes for its events. Specs access a node only through this class.</summary>
+/// <remarks>As in production, a node that requests a restart is restarted. The probes survive restarts.</remarks>
 public sealed class SpecNode(
     InProcessCluster cluster, int id, string[] settings, Func<TestProbe> createProbe, CancellationToken aborted)
 {
@@ -53,8 +53,8 @@ public sealed class SpecNode(
     public Replica ReplicaOf(string topic) => Running.Replicas.Find(new TopicPartition(topic, 0))!;
 
     /// <summary>
-    /// Expects an event of Akka.Cluster, and skips those before it. The first events describe the cluster as it was
-    /// joined.
+    /// Waits for a matching Akka.Cluster event, skipping earlier events. The first events replay the state of the
+    /// cluster at the time the node joined.
     /// </summary>
     public Task<T> ExpectClusterEventAsync<T>(
         Predicate<T> isExpected, [CallerArgumentExpression(nameof(isExpected))] string hint = "")
@@ -68,7 +68,7 @@ public sealed class SpecNode(
             _groupEvents, changed => changed == new GroupStateChanged(group, state), $"{group} is {state}");
 
     /// <summary>
-    /// Returns the current metadata if it is as expected, and else expects a change that makes it so.
+    /// Returns the current metadata if it matches the predicate; otherwise waits for a change that matches.
     /// </summary>
     public async Task<MetadataImage> ExpectMetadataAsync(
         Func<MetadataImage, bool> isExpected, [CallerArgumentExpression(nameof(isExpected))] string hint = "")

@@ -87,7 +87,7 @@ public sealed class HoconFileTests
             () => Read(string.Concat(Enumerable.Range(0, 1000).Select(n => $"k{n} = ${{?k{n + 1}}}\n"))));
     }
 
-    /// <remarks>Released versions read files with Akka's parser, and it still gets the block <c>akka</c>.</remarks>
+    /// <remarks>Released versions parse files with Akka's parser, which still parses the <c>akka</c> block.</remarks>
     [Fact]
     public void A_valid_file_means_what_it_means_to_Akka()
     {
@@ -110,7 +110,7 @@ public sealed class HoconFileTests
         {
             var random = new RandomHocon(seed);
             var (text, settings) = random.Plain();
-            foreach (var (changed, at) in Enumerable.Range(0, 30).Select(_ => random.Slip(text)))
+            foreach (var (changed, typoPosition) in Enumerable.Range(0, 30).Select(_ => random.Slip(text)))
             {
                 List<KeyValuePair<string, string>> read = [];
                 if (Record.Exception(() => read = Read(changed)) is { } error)
@@ -119,13 +119,13 @@ public sealed class HoconFileTests
                     continue;
                 }
 
-                // A slip in a block's name renames its keys, so the value is looked for under the last number of its
-                // key.
+                // Look for each setting outside the line with the typo. A typo in a block's name renames all of its
+                // keys, so match only on the last numbered part of the key, such as "k7".
                 var lost = settings.Where(
-                    setting => at < text.LastIndexOf('\n', setting.Start) || at > text.IndexOf('\n', setting.End))
+                    setting => typoPosition < text.LastIndexOf('\n', setting.Start) || typoPosition > text.IndexOf('\n', setting.End))
                     .Where(
                         setting => !read.Exists(
-                            found => found.Value == setting.Value && found.Key.EndsWith(NameOf(setting.Key))));
+                            found => found.Value == setting.Value && found.Key.EndsWith(GetKeySuffix(setting.Key))));
                 var isWarned = new HoconFile(changed, _ => null).Warnings.Count > 0;
                 Assert.True(isWarned || !lost.Any(), $"Seed {seed} loses {string.Join(", ", lost)}:\n{changed}");
                 accepted++;
@@ -134,7 +134,7 @@ public sealed class HoconFileTests
 
         Assert.InRange(accepted, Seeds * 5, Seeds * 25);
 
-        static string NameOf(string key) => key[key.Replace("sub-key", "sub-???").LastIndexOf('k')..];
+        static string GetKeySuffix(string key) => key[key.Replace("sub-key", "sub-???").LastIndexOf('k')..];
     }
 
     private static List<KeyValuePair<string, string>> Read(string text)

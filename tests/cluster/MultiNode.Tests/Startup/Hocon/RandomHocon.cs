@@ -10,17 +10,17 @@ internal sealed class RandomHocon(int seed)
 
     private readonly Random _random = new(seed);
 
-    /// <summary>A valid file in which no key stands twice.</summary>
+    /// <summary>Generates a valid file without duplicate keys.</summary>
     /// <returns>Each setting with the index at which it begins and ends.</returns>
     public (string Text, List<(string Key, string Value, int Start, int End)> Settings) Plain()
     {
         var text = new StringBuilder();
         List<(string, string, int, int)> settings = [];
         var count = 0;
-        Block("", 0);
+        AppendBlock("", 0);
         return (text.ToString(), settings);
 
-        void Block(string prefix, int depth)
+        void AppendBlock(string prefix, int depth)
         {
             for (var left = _random.Next(1, 5); left > 0; left--)
             {
@@ -31,7 +31,7 @@ internal sealed class RandomHocon(int seed)
                 if (depth < 3 && _random.Next(3) == 0)
                 {
                     text.Append(Pick(" {\n", " = {\n", "\n{ // why\n"));
-                    Block($"{prefix}{key}.", depth + 1);
+                    AppendBlock($"{prefix}{key}.", depth + 1);
                     text.Append("}\n");
                     continue;
                 }
@@ -55,9 +55,10 @@ internal sealed class RandomHocon(int seed)
 
     /// <summary>A file with few keys, which replace, extend and refer to each other. It may be invalid.</summary>
     /// <remarks>
-    /// A key refers only to itself or to later letters, because HOCON leaves other cycles undefined. Typesafe loses the
-    /// earlier value of a key that extends itself, if its block has replaced another value. So blocks have small
-    /// letters, other values have capitals, and a file either extends values or substitutes blocks.
+    /// A key refers only to itself or to keys later in the alphabet, because HOCON leaves other cycles undefined.
+    /// Typesafe Config loses the earlier value of a self-extending key if the key's block has replaced another value.
+    /// To avoid that case, blocks have lowercase names, other values have uppercase names, and a file either extends
+    /// values or substitutes blocks, but not both.
     /// </remarks>
     /// <param name="root">The first letter of the block's path; null for the whole file.</param>
     public string Tangled(char? root = null, int depth = 0) =>
