@@ -8,7 +8,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>Values that Kafka's table of settings allows, and no topic can have.</summary>
+/// <summary>Tests internal topic settings whose values are valid for a Kafka broker, but invalid for a topic.</summary>
 public sealed class InternalTopicSettingsTests
 {
     [Fact]
@@ -28,12 +28,12 @@ public sealed class InternalTopicSettingsTests
         var node =
             await cluster.StartAsync(1, logs, more: [.. settings.SelectMany(setting => new[] { "--set", setting })]);
         Assert.Equal(ErrorCode.None, cluster.FindCoordinator(1, "jobs").ErrorCode);
-        var ofTransactions = new FindCoordinatorRequest { Key = "id", KeyType = 1 };
+        var transactionCoordinatorRequest = new FindCoordinatorRequest { Key = "id", KeyType = 1 };
         Assert.Equal(
             ErrorCode.None,
-            cluster.Ask<FindCoordinatorResponse>(1, ApiKey.FindCoordinator, 3, ofTransactions).ErrorCode);
+            cluster.Ask<FindCoordinatorResponse>(1, ApiKey.FindCoordinator, 3, transactionCoordinatorRequest).ErrorCode);
 
-        // A share group writes to the offsets topic and to its own.
+        // A share group writes to both the offsets topic and the share state topic.
         await using var client = node.CreateClient();
         cluster.CreateTopic(1, "jobs", 1);
         await client.Admin.AlterConfigAsync(
@@ -61,6 +61,7 @@ public sealed class InternalTopicSettingsTests
         using var logs = new CapturedLogs();
         await using var cluster = new InProcessCluster(1);
         await cluster.StartAsync(1, logs);
+        // This name collides with __consumer_offsets, because '.' and '_' count as the same character.
         cluster.CreateTopic(1, "__consumer.offsets", 1);
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, cluster.FindCoordinator(1, "jobs").ErrorCode);
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, cluster.FindCoordinator(1, "jobs").ErrorCode);

@@ -155,12 +155,12 @@ public sealed class NodeRolesTests
         using var logs = new CapturedLogs();
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
-        var usual =
+        var defaultAddress =
             new ServiceAddress(new HostPort("127.0.0.1", ((IPEndPoint)taken.LocalEndpoint).Port), IsDefault: true);
         var folder = Directory.CreateTempSubdirectory("milena-usual-ports-");
         try
         {
-            // The default ports themselves may be in use by others on this machine.
+            // Do not use the real default ports, which other processes on this machine may hold.
             var configuration = Load(
                 "--data", folder.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0",
                 "--connect-listen", "none", "--sql-listen",
@@ -168,8 +168,8 @@ public sealed class NodeRolesTests
             {
                 Addresses = new Dictionary<string, ServiceAddress>
                 {
-                    ["registry"] = usual,
-                    ["rest"] = usual with { Address = new("127.0.0.1", 0) },
+                    ["registry"] = defaultAddress,
+                    ["rest"] = defaultAddress with { Address = new("127.0.0.1", 0) },
                 },
             };
             await using var node =

@@ -5,7 +5,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>A node that has stopped leaves its data alone: the next process may already own it.</summary>
+/// <summary>A stopped node must not touch its data directory, because a new process may already own it.</summary>
 [Trait("Set", "Full")]
 public sealed class NodeStopTests
 {
@@ -19,7 +19,7 @@ public sealed class NodeStopTests
         Skip.IfNot(OperatingSystem.IsLinux(), "it reads /proc");
         await using var cluster = await InProcessCluster.StartedAsync();
         var node = cluster[1];
-        // Both disk threads are busy until the actors have ended, so that the logs are still to be created then.
+        // Block both disk threads until the actor system terminates, so that log creation is still queued at that time.
         for (var thread = 0; thread < 2; thread++)
         {
             _ = node.Replicas.LogDirectories.RunAsync(() => node.System.WhenTerminated.Wait(Wait.Timeout));
@@ -43,7 +43,7 @@ public sealed class NodeStopTests
         Assert.DoesNotContain(OpenFiles(), path => path.StartsWith(cluster.FolderOf(1), StringComparison.Ordinal));
     }
 
-    /// <summary>A descriptor that another test closes meanwhile has no target.</summary>
+    /// <summary>Lists the open files of this process. Skips descriptors that another test closes in the meantime.</summary>
     private static IEnumerable<string> OpenFiles() =>
         Directory.GetFileSystemEntries("/proc/self/fd")
             .Select(descriptor => new FileInfo(descriptor).LinkTarget)

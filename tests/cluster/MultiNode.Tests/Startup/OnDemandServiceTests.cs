@@ -14,8 +14,8 @@ namespace Milena.MultiNode.Tests.Startup;
 public sealed class OnDemandServiceTests
 {
     /// <summary>
-    /// Without the assemblies of SQL's and the console's settings, which a build that is not precompiled loads in any
-    /// case.
+    /// Matches the assemblies of servers other than the registry. Omits the assemblies that hold the SQL and console
+    /// settings, because a build that is not precompiled always loads them.
     /// </summary>
     private const string OtherServers =
         @"MudBlazor|Milena\.(Connect\.Runtime|Connectors|RestProxy|Streams|Sql\.Server\.Postgres)";
@@ -36,18 +36,18 @@ public sealed class OnDemandServiceTests
             .ForEach(name => node.Variables.Remove(name));
         node.Start(AllPorts).AwaitOutput("kcat");
 
-        Assert.Empty(Loaded(@"Microsoft\.AspNetCore|System\.Configuration|Milena\.SchemaRegistry"));
-        Assert.Empty(Loaded(OtherServers));
+        Assert.Empty(FindLoadedAssemblies(@"Microsoft\.AspNetCore|System\.Configuration|Milena\.SchemaRegistry"));
+        Assert.Empty(FindLoadedAssemblies(OtherServers));
 
         using var http = new HttpClient { Timeout = Wait.Timeout };
         Assert.Equal(
             "[]",
             await http.GetStringAsync($"{Regex.Match(node.Greeting, @"schema registry +(\S+)").Groups[1]}/subjects"));
-        Assert.NotEmpty(Loaded(@"Milena\.SchemaRegistry"));
-        Assert.Empty(Loaded(OtherServers));
+        Assert.NotEmpty(FindLoadedAssemblies(@"Milena\.SchemaRegistry"));
+        Assert.Empty(FindLoadedAssemblies(OtherServers));
         Assert.Equal(0, node.Stop());
 
-        IEnumerable<string> Loaded(string prefixes) =>
+        IEnumerable<string> FindLoadedAssemblies(string prefixes) =>
             Regex.Matches(File.ReadAllText($"/proc/{node.ProcessId}/maps"), $@"/({prefixes})[\w.]*\.dll")
                 .Select(file => file.Value)
                 .Distinct();
@@ -61,7 +61,7 @@ public sealed class OnDemandServiceTests
         var installed = Directory.CreateTempSubdirectory("milena-installed-");
         try
         {
-            // Linux may refuse to run a file that this process has written, while another test forks.
+            // Copy with cp: if this process wrote the executable while another test forked, Linux could refuse to run it.
             var copy = await ExternalProgram.RunAsync(
                 "cp", ["-R", $"{Path.GetDirectoryName(NodeProcess.Program)}/.", installed.FullName]);
             Assert.Equal(0, copy.ExitCode);

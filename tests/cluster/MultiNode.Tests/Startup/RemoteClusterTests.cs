@@ -18,8 +18,7 @@ namespace Milena.MultiNode.Tests.Startup;
 
 /// <summary>The settings, the identity and the logins of a node without the broker role.</summary>
 /// <remarks>
-/// The start of such a node is what is tested, so it does not go through <see cref="InProcessCluster"/>, whose nodes
-/// are brokers.
+/// These tests start the node directly, because <see cref="InProcessCluster"/> starts only brokers.
 /// </remarks>
 public sealed class RemoteClusterTests : IDisposable
 {
@@ -71,9 +70,9 @@ public sealed class RemoteClusterTests : IDisposable
     [Fact]
     public void A_bootstrap_address_is_refused_without_roles_and_has_no_effect_on_a_broker()
     {
-        var typed = CommandLine.Parse(NodeModules.All, ["--bootstrap-server", "127.0.0.1:1"]);
+        var commandLine = CommandLine.Parse(NodeModules.All, ["--bootstrap-server", "127.0.0.1:1"]);
         Assert.Contains(
-            "--roles", Assert.Throws<StartupException>(() => NodeConfiguration.Load(typed, [])).Message,
+            "--roles", Assert.Throws<StartupException>(() => NodeConfiguration.Load(commandLine, [])).Message,
             StringComparison.Ordinal);
         Assert.Contains(
             "has no effect",

@@ -4,7 +4,7 @@ using Milena.Node;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>A <c>server.properties</c> that ran a Kafka broker runs a node, however its editor saved it.</summary>
+/// <summary>A node accepts a Kafka broker's <c>server.properties</c>, regardless of its encoding and formatting.</summary>
 public sealed class ServerPropertiesTests : IDisposable
 {
     /// <summary>The settings of the file that Kafka 4 is shipped with.</summary>

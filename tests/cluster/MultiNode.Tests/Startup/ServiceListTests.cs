@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>The list of a node's services, with services that only write down what they are asked.</summary>
+/// <summary>Tests <see cref="ServiceList"/> with fake services that record their calls.</summary>
 public sealed class ServiceListTests
 {
     private readonly List<string> _calls = [];

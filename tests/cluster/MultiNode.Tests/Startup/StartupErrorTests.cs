@@ -9,7 +9,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>Nodes with invalid settings: each says so in one line, and the others go on.</summary>
+/// <summary>A misconfigured node fails with a one-line error, and the other nodes keep running.</summary>
 [Trait("Set", "Full")]
 public sealed class StartupErrorTests
 {
@@ -17,35 +17,35 @@ public sealed class StartupErrorTests
     public async Task Nodes_that_are_configured_to_meet_different_others_found_nothing()
     {
         await using var cluster = new InProcessCluster(1, 2, 3);
-        string[] two = [$"127.0.0.1:{cluster.ClusterPortOf(1)}", $"127.0.0.1:{cluster.ClusterPortOf(2)}"];
-        var misled = cluster.StartAsync(1, join: string.Join(',', two));
+        string[] shortJoinList = [$"127.0.0.1:{cluster.ClusterPortOf(1)}", $"127.0.0.1:{cluster.ClusterPortOf(2)}"];
+        var misconfigured = cluster.StartAsync(1, join: string.Join(',', shortJoinList));
         var other = cluster.StartAsync(2);
-        // The node that first hears from the other one ends. The other one keeps waiting.
-        var rejected = await Assert.ThrowsAsync<StartupException>(async () => await await Task.WhenAny(misled, other));
+        // Whichever node discovers the mismatch first fails. The other node keeps waiting.
+        var rejected = await Assert.ThrowsAsync<StartupException>(async () => await await Task.WhenAny(misconfigured, other));
         Assert.Contains("Write the same list at every node", rejected.Message);
-        Assert.Contains(string.Join(',', two.Order(StringComparer.Ordinal)), rejected.Message);
+        Assert.Contains(string.Join(',', shortJoinList.Order(StringComparer.Ordinal)), rejected.Message);
     }
 
     [Fact]
     public async Task A_node_of_another_cluster_ends_and_the_others_go_on()
     {
         await using var cluster = new InProcessCluster(1, 2);
-        var strange = (await cluster.StartAsync(3, join: "")).ClusterId;
+        var foreignClusterId = (await cluster.StartAsync(3, join: "")).ClusterId;
         await cluster.StopAsync(3);
 
-        // It leads alone before any node in --join responds.
+        // Node 3 starts first, so it leads its own quorum until a node in --join responds.
         var alone = await cluster.StartAsync(3);
         Assert.False(alone.Ended.IsCompleted);
         await Task.WhenAll(cluster.StartAsync(1), cluster.StartAsync(2));
         Assert.True((await alone.Ended.InTime()).IsMisconfigured);
         await cluster.StopAsync(3);
 
-        // Now they are there when it starts.
+        // This time, the other nodes are already running when node 3 starts.
         var (exitCode, error) = await Task.Run(() => NodeProcess.RunToFailure(
             "start", "--node-id", "3", "--data", cluster.FolderOf(3), "--listen", "127.0.0.1:0", "--cluster-listen",
             $"127.0.0.1:{cluster.ClusterPortOf(3)}", "--join", cluster.Join));
         Assert.Contains(
-            $"milena: This node's data belongs to the cluster {strange}, and the nodes in --join to another one, {cluster[1].ClusterId}",
+            $"milena: This node's data belongs to the cluster {foreignClusterId}, and the nodes in --join to another one, {cluster[1].ClusterId}",
             error);
         Assert.Equal(2, exitCode);
         await cluster[1].WhenBrokersAreAsync(1, 2);
@@ -78,7 +78,7 @@ public sealed class StartupErrorTests
     }
 
     /// <remarks>
-    /// The registry stands for all services here: <see cref="NodeRolesTests"/> has each of them, without a process.
+    /// The registry represents all services here. <see cref="NodeRolesTests"/> covers each service in-process.
     /// </remarks>
     [Theory]
     [InlineData("--listen")]
@@ -131,7 +131,7 @@ public sealed class StartupErrorTests
     [Fact]
     public async Task A_process_that_is_still_listening_while_it_ends_is_found_gone()
     {
-        // Not one that the system gives out, which others could get when it is free again.
+        // Avoid an ephemeral port, which another process could get as soon as the listener stops.
         var port = FreePorts.One();
         using var listener = new TcpListener(IPAddress.Loopback, port);
         listener.Start();
@@ -147,7 +147,7 @@ public sealed class StartupErrorTests
         Assert.True(await probing);
     }
 
-    /// <summary>A clock by which a pause lasts until something has happened, and no time limit is ever over.</summary>
+    /// <summary>A clock whose short backoff delays end when the given task completes, and whose timeouts never expire.</summary>
     private sealed class PausesUntil(Task happened) : FakeTimeProvider
     {
         private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Startup;
 
-/// <summary>A key in a node's file, options or environment is used, refused, or named in a warning.</summary>
+/// <summary>No key in a node's file, options or environment is silently ignored: it is used, rejected or warned about.</summary>
 public sealed partial class UnknownSettingTests : IDisposable
 {
     private const string Secret = "open-sesame";
@@ -173,6 +173,7 @@ public sealed partial class UnknownSettingTests : IDisposable
         return path;
     }
 
+    /// <summary>Matches service keys after "--set", and ksql keys in backticks other than those in the lookahead.</summary>
     [GeneratedRegex(
         @"--set (?<key>(ksql|connect|akka)\.[a-z._-]+)=|`(?<key>ksql\.(?!url|migrations|server\.url|auth)[a-z._]+[a-z])[`=]")]
     private static partial Regex DocumentedKey();

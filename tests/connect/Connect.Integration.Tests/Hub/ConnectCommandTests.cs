@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Hub;
 
-/// <summary>The program <c>milena connect</c>. No feed is asked here.</summary>
+/// <summary>Tests the <c>milena connect</c> command without contacting a package feed.</summary>
 public sealed class ConnectCommandTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-commands-").FullName;

@@ -8,8 +8,8 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Hub;
 
 /// <summary>
-/// Does what <c>src/connect/Connect.Api/Package.md</c> tells its reader to do: outside of the repository, with the
-/// package and the program.
+/// Follows the tutorial in <c>src/connect/Connect.Api/Package.md</c> in a folder outside the repository, using the
+/// NuGet package and the <c>milena</c> executable.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class ConnectorGuideTests : IDisposable
@@ -36,6 +36,8 @@ public sealed partial class ConnectorGuideTests : IDisposable
         var options = new[] { "--connect-listen", $"127.0.0.1:{FreePorts.One()}" };
         using var http = new HttpClient { BaseAddress = new Uri($"http://{options[1]}") };
         using var node = new NodeProcess(Path.Combine(_root, "Shop.Greetings", "data"));
+
+        // Save the page's C# and JSON blocks as files, and run its bash blocks line by line.
         foreach (var (language, text) in blocks)
         {
             if (language != "bash")
@@ -83,7 +85,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
             "source Shop.Greetings.GreetingSource", printed["milena connect install"], StringComparison.Ordinal);
         Assert.Equal("\"hello 1\"", await ReadFirstAsync(node.Address, "greetings"));
 
-        // The node goes on running, and sees a second version.
+        // The node picks up a second version without a restart.
         await RunAsync("dotnet pack -c Release --output packages -p:Version=1.1.0");
         await RunAsync("milena connect install Shop.Greetings --source packages");
         using var plugins = JsonDocument.Parse(
@@ -103,8 +105,8 @@ public sealed partial class ConnectorGuideTests : IDisposable
     }
 
     /// <summary>
-    /// The package of this build, and what it needs from this machine's cache, which building the repository has
-    /// filled. No other source is asked.
+    /// Packs the API of this build, and writes a nuget.config with only two sources: that package, and the local
+    /// NuGet cache, which has the dependencies from building the repository.
     /// </summary>
     private async Task OfferApiAsync()
     {
@@ -139,7 +141,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
         }
     }
 
-    /// <returns>What it printed.</returns>
+    /// <returns>The standard output of the command.</returns>
     private async Task<string> RunAsync(string line)
     {
         var start = new ProcessStartInfo("bash", ["-c", line])
@@ -148,7 +150,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true
         };
-        // What the test run itself was started with must not reach another build.
+        // The MSBuild variables of the test run must not affect the nested build.
         foreach (var variable in start.Environment.Keys.Where(
             key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList())
         {
@@ -180,6 +182,7 @@ public sealed partial class ConnectorGuideTests : IDisposable
         return await output;
     }
 
+    /// <summary>Matches a fenced Markdown code block, capturing its language and content.</summary>
     [GeneratedRegex(@"^```(\w+)\r?\n(.*?)^```\r?$", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Block();
 }

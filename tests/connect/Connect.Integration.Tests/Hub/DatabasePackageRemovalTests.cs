@@ -14,12 +14,12 @@ public sealed class DatabasePackageRemovalTests
     public void A_connector_needs_the_last_version_of_the_database_in_its_url(
         string url, bool anotherStays, bool isNeeded)
     {
-        var going = new Plugin(PluginKind.Database, "Tape", ["Tape"], "1.0.0", typeof(Tape));
+        var removed = new Plugin(PluginKind.Database, "Tape", ["Tape"], "1.0.0", typeof(Tape));
         var settings = new Dictionary<string, string?> { ["connector.class"] = "JdbcSink", ["connection.url"] = url };
 
         Assert.Equal(
             isNeeded,
-            PackageEndpoints.Needs(settings, [going], anotherStays ? [going with { Version = "2.0.0" }] : []));
+            PackageEndpoints.Needs(settings, [removed], anotherStays ? [removed with { Version = "2.0.0" }] : []));
     }
 
     private sealed class Tape : DatabaseDialect

@@ -9,7 +9,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Hub;
 
-/// <summary>Plug-ins and configurations from earlier releases. Those up to 0.3.0 all call themselves 0.1.0.</summary>
+/// <summary>Tests plug-ins and configurations from earlier releases. Releases up to 0.3.0 all report version 0.1.0.</summary>
 [Trait("Set", "Full")]
 public sealed class EarlierReleaseTests : IDisposable
 {
@@ -96,7 +96,8 @@ public sealed class EarlierReleaseTests : IDisposable
     }
 
     /// <summary>
-    /// Changes the reference to the API, whose row begins with the major and the minor version in 2 bytes each.
+    /// Returns the transform's assembly, patched to reference another minor version of the API. An AssemblyRef row
+    /// starts with the major and the minor version, 2 bytes each.
     /// </summary>
     private static byte[] TransformFor(ushort minorOfApi)
     {

@@ -7,8 +7,8 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Hub;
 
 /// <summary>
-/// A NuGet feed over HTTP with the packages of a folder: the parts of its protocol, version 3, that a client needs to
-/// search and to download.
+/// A mock NuGet feed that serves the packages of a folder over HTTP. It implements the search and download parts of
+/// the NuGet v3 protocol.
 /// </summary>
 internal sealed class FeedInTest : IAsyncDisposable
 {
@@ -134,7 +134,7 @@ internal sealed class FeedInTest : IAsyncDisposable
     private byte[] ReadPackageToSend(string file)
     {
         var package = File.ReadAllBytes(file);
-        // A comment at the end of a zip file changes nothing but its hash.
+        // Tamper by appending a one-byte zip comment: the package stays valid, but its hash changes.
         return IsTampering ? [.. package[..^2], 1, 0, (byte)'x'] : package;
     }
 

@@ -6,7 +6,7 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace Milena.Connect.Integration.Tests.Hub;
 
-/// <summary>Compiles plug-ins and packs them, as other people's builds do.</summary>
+/// <summary>Compiles and packs plug-ins, as a third-party build would.</summary>
 internal static class PluginBuild
 {
     private static readonly MetadataReference[] Platform =
@@ -19,7 +19,7 @@ internal static class PluginBuild
     private static readonly ConcurrentDictionary<string, byte[]> Compiled = [];
 
     /// <summary>
-    /// A class of the assembly <c>Acme.Words</c> that the transform uses. Its response tells which one was loaded.
+    /// Compiles <c>Acme.Words</c>, a dependency of the transform. Its method returns the version that was loaded.
     /// </summary>
     public static byte[] Words(string version) =>
         Compiled.GetOrAdd(
@@ -58,7 +58,7 @@ internal static class PluginBuild
         return assembly.ToArray();
     }
 
-    /// <summary>A folder with the transform and what it needs, as it is after an installation.</summary>
+    /// <summary>Creates a folder with the transform and its dependency, as an installation would.</summary>
     public static string Folder(string root, string version, string wordsVersion)
     {
         var folder = Directory.CreateDirectory(Path.Combine(root, $"Acme.Say.{version}")).FullName;
@@ -67,8 +67,8 @@ internal static class PluginBuild
         return folder;
     }
 
-    /// <param name="needs">Packages with their ranges of versions.</param>
-    /// <returns>The package's file.</returns>
+    /// <param name="needs">The package's dependencies, with their version ranges.</param>
+    /// <returns>The path of the package file.</returns>
     public static string Pack(
         string folder,
         string id,

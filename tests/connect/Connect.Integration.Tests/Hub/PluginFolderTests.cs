@@ -30,7 +30,7 @@ public sealed class PluginFolderTests : IDisposable
         Assert.Equal(said, Say(new PluginCatalog([], [_root], _logs), "org.acme.Say", version));
     }
 
-    /// <summary>The hub finds by this what a removal would leave.</summary>
+    /// <summary>The hub relies on this to determine which plug-ins would remain after a removal.</summary>
     [Fact]
     public void The_plugins_of_a_folder_are_among_all_plugins()
     {

@@ -128,7 +128,7 @@ public sealed class PluginInstallationTests : IDisposable
     [Fact]
     public async Task A_package_that_is_not_the_published_one_is_refused_and_nothing_stays()
     {
-        // As NuGet's own folders: id/version/ with a hash beside the package.
+        // Use NuGet's folder layout: id/version/, with a hash file next to the package.
         var folder = Path.Combine(Packages, "acme.say", "1.0.0");
         var package = PluginBuild.Pack(
             folder, "acme.say", "1.0.0", [], Tags, ("lib/net8.0/Acme.Words.dll", PluginBuild.Words("1.0.0")));
@@ -197,13 +197,13 @@ public sealed class PluginInstallationTests : IDisposable
     public async Task A_feed_that_does_not_respond_is_named_and_the_others_are_searched()
     {
         PackSay("1.0.0", "1.0");
-        var gone = $"http://127.0.0.1:{FreePorts.One()}/index.json";
+        var unreachableFeed = $"http://127.0.0.1:{FreePorts.One()}/index.json";
 
-        using var hub = new PluginHub([gone, Packages], []);
+        using var hub = new PluginHub([unreachableFeed, Packages], []);
         var (packages, problems) = await hub.FindAsync();
 
         Assert.Equal("Acme.Say", Assert.Single(packages).Id);
-        Assert.Contains(gone, Assert.Single(problems).Message, StringComparison.Ordinal);
+        Assert.Contains(unreachableFeed, Assert.Single(problems).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -250,18 +250,19 @@ public sealed class PluginInstallationTests : IDisposable
     {
         PackWords("1.0.0");
         var leftover = Path.Combine(Plugins, ".installing-1");
-        var atWork = Path.Combine(Plugins, ".installing-2");
-        foreach (var folder in new[] { leftover, atWork })
+        var inProgress = Path.Combine(Plugins, ".installing-2");
+        foreach (var folder in new[] { leftover, inProgress })
         {
             Directory.CreateDirectory(folder);
             await File.WriteAllTextAsync(Path.Combine(folder, "installing"), "");
         }
 
-        await using (File.Open(Path.Combine(atWork, "installing"), FileMode.Open, FileAccess.Write, FileShare.None))
+        // A locked marker file means that the installation is still running.
+        await using (File.Open(Path.Combine(inProgress, "installing"), FileMode.Open, FileAccess.Write, FileShare.None))
         {
             await InstallAsync("Acme.Words");
             Assert.False(Directory.Exists(leftover));
-            Assert.True(Directory.Exists(atWork));
+            Assert.True(Directory.Exists(inProgress));
         }
     }
 

@@ -151,16 +151,16 @@ public sealed class PreviewTests : IDisposable
             typeof(Throwing).Assembly), _reported.Add, _logs);
 
     /// <summary>
-    /// Waits until no further record comes. On a slow machine that may be too early, and then it waits longer.
+    /// Reads until no more records arrive. If a slow machine leaves the result incomplete, retries with twice the wait.
     /// </summary>
-    private async Task<List<string>> ReadToEndAsync(Func<ConnectorPreview> open, Func<List<string>, bool> isWhole)
+    private async Task<List<string>> ReadToEndAsync(Func<ConnectorPreview> open, Func<List<string>, bool> isComplete)
     {
         for (var duration = TimeSpan.FromSeconds(2); ; duration *= 2)
         {
             _reported.Clear();
             await using var preview = open();
             var records = await ReadAsync(preview, 10, duration);
-            if (isWhole(records) || duration > Wait.Timeout)
+            if (isComplete(records) || duration > Wait.Timeout)
             {
                 return records;
             }

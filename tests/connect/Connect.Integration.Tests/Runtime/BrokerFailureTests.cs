@@ -54,7 +54,7 @@ public sealed class BrokerFailureTests
         Assert.Matches("cannot read its topics: .*connect-configs", response.Body.GetProperty("message").GetString());
     }
 
-    /// <remarks><c>errors.tolerance=all</c> may skip only bad records, and these are good.</remarks>
+    /// <remarks><c>errors.tolerance=all</c> may skip only invalid records, not records whose delivery timed out.</remarks>
     [SkippableFact]
     public async Task Nothing_is_passed_over_while_the_broker_is_away_for_long()
     {
@@ -72,7 +72,7 @@ public sealed class BrokerFailureTests
 
         await connect.CrashBrokerAsync(logged: "away-0 has failed");
 
-        // It never runs out of numbers, so there are some under way at the crash, however late that is.
+        // The source never runs out of records, so some are in flight whenever the crash happens.
         await CountingSource.WhenArrivedAfterAsync("away-0", CountingSource.Arrived.GetValueOrDefault("away-0"));
         await connect.DoAsync("PUT", "/connectors/away/stop");
         await connect.WhenStateAsync("away", "STOPPED", tasks: 0);

@@ -36,7 +36,7 @@ public sealed class ClientOverrideTests(ConnectInTest connect) : IClassFixture<C
             Assert.Single((await connect.Client.Admin.DescribeGroupAsync("connect-tuned")).Members).ClientId);
         await connect.WhenLoggedAsync("'consumer.override.receive.buffer.bytes' has no effect");
 
-        // The end of the task's own client leaves the worker's client open.
+        // Disposing the task's dedicated client must not close the worker's client.
         await connect.DoAsync("PUT", "/connectors/tuned/stop");
         await connect.WhenStateAsync("tuned", "STOPPED", tasks: 0);
         await connect.DoAsync("DELETE", "/connectors/tuned");

@@ -10,7 +10,7 @@ public sealed class ConfigTopicReplayTests
     private readonly ConfigReplay _replay = new();
     private long _offset;
 
-    /// <remarks>Its connector was still dividing its work while a user deleted it.</remarks>
+    /// <remarks>This happens when a connector is deleted while it is still generating its task configurations.</remarks>
     [Fact]
     public void Late_tasks_of_a_deleted_connector_do_not_run_when_it_is_made_again()
     {
@@ -41,8 +41,8 @@ public sealed class ConfigTopicReplayTests
     }
 
     /// <remarks>
-    /// Compaction keeps the newest record of each key: the settings may then stand behind the tasks that they were
-    /// divided into.
+    /// Compaction keeps only the newest record of each key, so a connector's configuration can appear in the log
+    /// after its task configurations.
     /// </remarks>
     [Fact]
     public void Tasks_without_the_settings_before_them_are_divided_again()
@@ -70,7 +70,7 @@ public sealed class ConfigTopicReplayTests
         Assert.Equal("a", Assert.Single(_replay.Connectors["shop"].Tasks)["file"]);
     }
 
-    /// <remarks>Those of a deleted connector may still run on a worker that the others take for dead.</remarks>
+    /// <remarks>The tasks of a deleted connector may still run on a worker that the other workers consider dead.</remarks>
     [Fact]
     public void A_connector_knows_how_many_tasks_the_last_one_of_its_name_had_to_fence()
     {

@@ -13,11 +13,11 @@ using Milena.Testing;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary>A broker with a worker, driven over HTTP as users do.</summary>
+/// <summary>A test fixture with a broker and a Connect worker, which tests control through the REST API.</summary>
 public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 {
     /// <summary>
-    /// Longer than a stall of the machine: a worker or a sink that loses its session delivers records again.
+    /// Long enough to outlast a stall of the test machine, because a lost session would cause duplicate deliveries.
     /// </summary>
     public static readonly TimeSpan SessionTimeout = TimeSpan.FromMinutes(1);
 
@@ -29,7 +29,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 
     public MilenaClient Client { get; private set; } = null!;
 
-    /// <summary>The newest lines that workers and clients have logged, for the messages of failures.</summary>
+    /// <summary>The latest log lines of the workers and clients, for use in failure messages.</summary>
     public string Logs => string.Join('\n', _logs.Messages.TakeLast(60));
 
     /// <inheritdoc cref="CapturedLogs.WhenLoggedAsync"/>
@@ -39,7 +39,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 
     public ConnectServer Worker => _workers[0];
 
-    /// <summary>Settings of the workers besides those that all tests have, or instead of them.</summary>
+    /// <summary>Worker settings that add to or override the fixture's defaults.</summary>
     protected virtual IReadOnlyDictionary<string, string?> MoreSettings { get; } = new Dictionary<string, string?>();
 
     protected virtual TimeSpan RestartPause => TimeSpan.FromMilliseconds(500);
@@ -58,7 +58,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         var settings = new Dictionary<string, string?>(new ConnectOptions().Settings)
         {
             ["offset.flush.interval.ms"] = "500",
-            // A task that is given up has not committed its last offsets.
+            // A task that is abandoned after this timeout does not commit its final offsets, so allow plenty of time.
             ["task.shutdown.graceful.timeout.ms"] = "60000",
             ["consumer.session.timeout.ms"] = $"{SessionTimeout.TotalMilliseconds}",
             ["consumer.heartbeat.interval.ms"] = "500",
@@ -86,8 +86,8 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         return worker;
     }
 
-    /// <summary>Ends the broker as a crash would, and starts it again.</summary>
-    /// <param name="logged">What a worker has to say before it comes back; null for nothing.</param>
+    /// <summary>Kills the broker and restarts it.</summary>
+    /// <param name="logged">A log message to wait for before the restart, or null to restart immediately.</param>
     public async Task CrashBrokerAsync(string? logged = null)
     {
         await _broker.KillAsync();
@@ -117,7 +117,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         return (response.StatusCode, text.Length == 0 ? default : JsonDocument.Parse(text).RootElement);
     }
 
-    /// <summary>Sends a request that is to succeed.</summary>
+    /// <summary>Sends a request, asserts that it succeeds, and returns the response body.</summary>
     public async Task<JsonElement> DoAsync(string method, string path, string? json = null)
     {
         var (status, body) = await SendAsync(method, path, json);
@@ -130,11 +130,11 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
             JsonSerializer.Serialize(
                 new { name, config = settings.ToDictionary(setting => setting.Name, setting => setting.Value) }));
 
-    /// <summary>Completes with the connector's status as soon as it is the expected one.</summary>
+    /// <summary>Waits until the connector's status matches the predicate, and returns the status.</summary>
     public Task<JsonElement> WhenStatusAsync(string connector, Func<JsonElement, bool> isExpected) =>
         WhenAsync(Worker.NextStatusChange, $"/connectors/{connector}/status", isExpected);
 
-    /// <summary>Completes with the settings of the connector's tasks as soon as it has divided its work.</summary>
+    /// <summary>Waits until the connector has generated its task configurations, and returns them.</summary>
     public Task<JsonElement> WhenDividedAsync(string connector) =>
         WhenAsync(Worker.NextStatusChange, $"/connectors/{connector}/tasks", tasks => tasks.GetArrayLength() > 0);
 
@@ -151,13 +151,13 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     /// <summary>
     /// Completes with the connector's offsets as soon as it has committed at least this offset for its only partition.
     /// </summary>
-    /// <remarks>A commit whose response is lost in a crash is known to the broker alone.</remarks>
+    /// <remarks>Also watches the broker, because the worker does not signal a commit whose response was lost.</remarks>
     public Task<JsonElement> WhenCommittedAsync(string connector, long offset) => WhenAsync(
         () => Task.WhenAny(Worker.NextCommit(), _broker.NextChangeAsync()),
         $"/connectors/{connector}/offsets",
         offsets => OffsetOf(offsets) >= offset);
 
-    /// <summary>The number in the offset of a connector with one partition; null before its first commit.</summary>
+    /// <summary>The numeric offset of a single-partition connector, or null before its first commit.</summary>
     public static long? OffsetOf(JsonElement offsets) => offsets.GetProperty("offsets").EnumerateArray()
         .Select(partition => (long?)partition.GetProperty("offset").EnumerateObject().Single().Value.GetInt64())
         .SingleOrDefault();
@@ -212,7 +212,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
 
     private async Task<JsonElement> WhenAsync(Func<Task> nextChange, string path, Func<JsonElement, bool> isExpected)
     {
-        // A worker fails requests while its broker starts, and no signal tells the end of that.
+        // A worker fails requests while its broker starts. Nothing signals the end of that period, so poll.
         var (_, body) = await Wait.WhenAsync(
             nextChange,
             () => Wait.UntilAsync(
@@ -222,7 +222,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         return body;
     }
 
-    /// <summary>Leaves out what the web host says of each request.</summary>
+    /// <summary>Captures only Connect's log categories, omitting the web host's request logs.</summary>
     private sealed class OwnLogs(CapturedLogs logs) : ILoggerFactory
     {
         public ILogger CreateLogger(string categoryName) =>
@@ -235,7 +235,7 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
         }
     }
 
-    /// <summary>These connectors use no schemas of a registry.</summary>
+    /// <summary>A schema registry that fails every call, because the test connectors do not use one.</summary>
     internal sealed class NoRegistry : ISchemaRegistry
     {
         public ValueTask<RegisteredSchema> GetAsync(

@@ -203,12 +203,14 @@ public sealed partial class ConnectorKeysTests(ConnectInTest connect) : IClassFi
     private static IEnumerable<string?> WarningsOf(JsonElement response) =>
         response.GetProperty("warnings").EnumerateArray().Select(warning => warning.GetProperty("message").GetString());
 
+    /// <summary>Matches a flat JSON object whose first member is "connector.class".</summary>
     [GeneratedRegex("""\{\s*"connector\.class"(?:"(?:[^"\\]|\\.)*"|[^"}])*\}""")]
     private static partial Regex Example();
 
     [GeneratedRegex(@"docs/connect/[\w-]+\.md")]
     private static partial Regex UserPage();
 
+    /// <summary>Matches a Markdown table of settings, capturing the first cell of each row.</summary>
     [GeneratedRegex(@"^\| Setting \|.*\n(?:\|(?<first>[^|]*)\|.*\n)+", RegexOptions.Multiline)]
     private static partial Regex SettingsTable();
 

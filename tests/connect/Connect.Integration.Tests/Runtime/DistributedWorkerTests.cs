@@ -47,7 +47,7 @@ public sealed class DistributedWorkerTests
         await connect.StopWorkerAsync(second);
     }
 
-    /// <remarks>Such a worker is in every node, and most clusters have no connectors.</remarks>
+    /// <remarks>This matters because every node runs a worker, and most clusters have no connectors.</remarks>
     [Fact]
     public async Task Workers_create_no_topics_before_the_first_connector_and_then_all_of_them_join()
     {
@@ -118,8 +118,8 @@ public sealed class DistributedWorkerTests
                 "connect-status", $"status-task-shared-{task}", """{"state":"RUNNING","worker_id":"killed:8083"}""");
         }
 
-        // A request makes its worker read these statuses, and a change of the configuration makes both compare them
-        // with their jobs.
+        // Any request makes a worker read the new statuses. The repeated stop is a configuration change, which makes
+        // both workers compare the statuses with their running jobs.
         using var http = new HttpClient();
         await http.GetStringAsync(new Uri(second.Address, "/connectors"));
         await connect.DoAsync("PUT", "/connectors/shared/stop");
@@ -156,7 +156,7 @@ public sealed class DistributedWorkerTests
         ];
     }
 
-    /// <summary>Runs the connector <c>shared</c>, whose name puts its tasks into the shares of both workers.</summary>
+    /// <summary>Starts a connector and a second worker. With the name <c>shared</c>, both workers are assigned tasks.</summary>
     /// <returns>The second worker.</returns>
     private static async Task<ConnectServer> StartSharedConnectorAsync(ConnectInTest connect)
     {
@@ -173,7 +173,7 @@ public sealed class DistributedWorkerTests
         return second;
     }
 
-    /// <summary>A task that has not run yet has an empty worker id.</summary>
+    /// <summary>Returns the ids of the workers that run tasks. Skips tasks that have not run yet, whose id is empty.</summary>
     private static HashSet<string> WorkersOf(JsonElement status) =>
         [
             .. status.GetProperty("tasks")

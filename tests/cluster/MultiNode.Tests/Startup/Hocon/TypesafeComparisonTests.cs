@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.MultiNode.Tests.Startup.Hocon;
 
-/// <summary>Generated files, judged by Typesafe Config, the library that defines HOCON.</summary>
+/// <summary>Compares our parser with Typesafe Config, the reference implementation of HOCON, on generated files.</summary>
 [Trait("Set", "Full")]
 public sealed class TypesafeComparisonTests
 {
@@ -16,8 +16,8 @@ public sealed class TypesafeComparisonTests
         ?? "/usr/share/java/typesafe-config.jar";
 
     /// <remarks>
-    /// Milena also takes a plus as text and a carriage return as the end of a line. Typesafe drops text behind an
-    /// array.
+    /// Known differences are excluded: Milena accepts '+' in unquoted text and a carriage return as a line ending,
+    /// and Typesafe drops text that follows an array. The regex filters out text next to an array or block.
     /// </remarks>
     [SkippableFact]
     public async Task Files_with_a_slip_are_read_and_refused_alike() => Assert.Empty(await FindDifferencesAsync(
@@ -27,7 +27,7 @@ public sealed class TypesafeComparisonTests
         where !Regex.IsMatch(text, @"[\]}] *[./x]|[./x] *[\[{]")
         select text));
 
-    /// <remarks>In Typesafe, a later value hides a wrong one. So only files that both accept are compared.</remarks>
+    /// <remarks>Typesafe ignores an invalid value that is overridden later, so only files that both accept are compared.</remarks>
     [SkippableFact]
     public async Task Substitutions_and_merges_have_the_same_result() => Assert.DoesNotContain(
         await FindDifferencesAsync(Enumerable.Range(0, 20_000).Select(seed => new RandomHocon(seed).Tangled())),

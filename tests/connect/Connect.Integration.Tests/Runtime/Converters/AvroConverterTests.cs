@@ -86,13 +86,14 @@ public sealed class AvroConverterTests
         var id = await RegisterAsync(
             """{"type":"record","name":"Shirt","fields":[{"name":"size","type":{"type":"enum","name":"Size","symbols":["S","M"]}}]}""");
         var converter = _registry.Start<AvroConverter>(("enhanced.avro.schema.support", "true"));
+        // The five-byte schema id header, then symbol index 1, which zigzag encoding writes as 2.
         var read = await converter.ReadAsync([0, 0, 0, 0, id, 2]);
         Assert.Equal("M", ((Struct)read.Value!)["size"]);
 
         Assert.Equal(2, (await converter.WriteAsync(read.Schema, read.Value, "shirts"))[5]);
         Assert.Contains("\"symbols\":[\"S\",\"M\"]", _registry.All[^1].Schema.CanonicalText, StringComparison.Ordinal);
 
-        // The default of a field is not that of others with the same enum.
+        // One field's default must not leak to other fields of the same enum type.
         var size = read.Schema!.Fields[0].Schema;
         var order = Schema.OfStruct(
             "Order", new Field("wanted", size.WithDefault("S")), new Field("sent", size.Optional()));
@@ -106,6 +107,7 @@ public sealed class AvroConverterTests
         var id = await RegisterAsync(
             """{"type":"record","name":"Any","fields":[{"name":"value","type":["null","int","string"]}]}""");
         var converter = _registry.Start<AvroConverter>();
+        // The five-byte schema id header, then union branch 2 and string length 1, both zigzag-encoded.
         var read = await converter.ReadAsync([0, 0, 0, 0, id, 4, 2, (byte)'a']);
         Assert.Equal("Struct{value=Struct{string=a}}", JavaText.Of(read.Value));
         Assert.Equal("Struct{}", JavaText.Of((await converter.ReadAsync([0, 0, 0, 0, id, 0])).Value));

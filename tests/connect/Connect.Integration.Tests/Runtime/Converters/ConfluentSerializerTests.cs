@@ -9,7 +9,7 @@ using Milena.Testing;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>Confluent's .NET serializers and Connect's converters, with a registry over HTTP between them.</summary>
+/// <summary>Tests that Connect's converters interoperate with Confluent's .NET serializers through a real registry.</summary>
 public sealed class ConfluentSerializerTests(ConfluentSerializerTests.Registry milena)
     : IClassFixture<ConfluentSerializerTests.Registry>, IDisposable
 {

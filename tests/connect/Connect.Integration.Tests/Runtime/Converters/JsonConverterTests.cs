@@ -4,7 +4,7 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>The bytes are those of Kafka's JsonConverter.</summary>
+/// <summary>Tests that the converter is byte-compatible with Kafka's JsonConverter.</summary>
 public sealed class JsonConverterTests
 {
     private static readonly Schema User = Schema.OfStruct(
@@ -23,7 +23,7 @@ public sealed class JsonConverterTests
             Write(Create(), User, alice));
     }
 
-    /// <remarks>SQL Server's tables with a history have the first of them in every row that is valid.</remarks>
+    /// <remarks>SQL Server's temporal tables store the first of these values in every current row.</remarks>
     [Theory]
     [InlineData("9999-12-31T23:59:59.9999999Z", 253402300799999)]
     [InlineData("9999-12-31T23:59:59.999Z", 253402300799999)]
@@ -133,12 +133,12 @@ public sealed class JsonConverterTests
     [Fact]
     public void A_default_replaces_null_unless_it_is_not_to()
     {
-        var nobody = new Struct(User) { ["id"] = 1L };
+        var userWithNulls = new Struct(User) { ["id"] = 1L };
 
-        Assert.Equal("""{"id":1,"name":null,"age":18}""", Write(Create(("schemas.enable", "false")), User, nobody));
+        Assert.Equal("""{"id":1,"name":null,"age":18}""", Write(Create(("schemas.enable", "false")), User, userWithNulls));
         Assert.Equal(
             """{"id":1,"name":null,"age":null}""",
-            Write(Create(("schemas.enable", "false"), ("replace.null.with.default", "false")), User, nobody));
+            Write(Create(("schemas.enable", "false"), ("replace.null.with.default", "false")), User, userWithNulls));
     }
 
     [Fact]

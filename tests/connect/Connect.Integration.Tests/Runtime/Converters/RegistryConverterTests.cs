@@ -4,7 +4,7 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>What holds for every converter that asks a schema registry.</summary>
+/// <summary>Tests behavior common to all converters that use a schema registry.</summary>
 public sealed class RegistryConverterTests
 {
     private static readonly Schema Address = Schema.OfStruct(
@@ -47,7 +47,7 @@ public sealed class RegistryConverterTests
         var result = Assert.IsType<Struct>(read.Value);
         foreach (var field in Everything.Fields)
         {
-            // Protobuf's structs know the numbers of their fields, so that their schemas differ.
+            // Compare as text: schemas read from Protobuf also carry field numbers, so the structs are not equal.
             Assert.Equal(JavaText.Of(value[field.Name]), JavaText.Of(result[field.Name]));
             Assert.Equal(value[field.Name]?.GetType().Name, result[field.Name]?.GetType().Name);
         }
@@ -106,6 +106,8 @@ public sealed class RegistryConverterTests
             "does not begin with the id of a schema",
             (await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync([1, 2, 3]))).Message,
             StringComparison.Ordinal);
+
+        // Change the schema id to one that is not registered.
         bytes[4] = 9;
         Assert.Contains(
             "Schema not found",
@@ -113,7 +115,7 @@ public sealed class RegistryConverterTests
             StringComparison.Ordinal);
     }
 
-    /// <remarks>The command line, the REST proxy and validating brokers check records against that schema.</remarks>
+    /// <remarks>The CLI, the REST proxy and validating brokers check records against the registered schema.</remarks>
     [Theory]
     [InlineData("BASE64")]
     [InlineData("NUMERIC")]

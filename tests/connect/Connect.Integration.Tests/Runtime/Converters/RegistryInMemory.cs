@@ -4,17 +4,17 @@ using Milena.Schemas;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>A registry without a server, and converters that use it.</summary>
+/// <summary>An in-memory schema registry that can also start converters that use it.</summary>
 internal sealed class RegistryInMemory : ISchemaRegistry
 {
     private readonly List<RegisteredSchema> _all = [];
 
-    /// <summary>Thrown for every request, as by a registry that is down.</summary>
+    /// <summary>If set, every request fails with this exception, to simulate an outage.</summary>
     public RegistryException? Failure { get; set; }
 
     public IReadOnlyList<RegisteredSchema> All => _all;
 
-    /// <summary>Of the schemas that are registered from now on.</summary>
+    /// <summary>The rules to attach to schemas that are registered from now on.</summary>
     public SchemaRules? Rules { get; set; }
 
     public T Start<T>(params (string Name, string Value)[] settings)

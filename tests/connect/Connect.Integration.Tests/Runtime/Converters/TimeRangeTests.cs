@@ -4,7 +4,7 @@ using Milena.Connect.Runtime.Transforms;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>Kafka's types hold dates outside of the years 1 to 9999, and the time 24:00.</summary>
+/// <summary>Tests values that Kafka's types allow but .NET's do not: years outside 1 to 9999, and the time 24:00.</summary>
 public sealed class TimeRangeTests
 {
     private static readonly Schema Times = Schema.OfStruct(
@@ -13,7 +13,7 @@ public sealed class TimeRangeTests
         new Field("hour", LogicalTypes.TimeSchema),
         new Field("at", LogicalTypes.TimestampSchema));
 
-    /// <summary>Its timestamp is what Java's calendar writes for 0001-01-01.</summary>
+    /// <summary>The date +20000-01-01, the time 24:00, and the timestamp that Java's calendar writes for 0001-01-01.</summary>
     private static readonly Struct Far = new(Times)
     {
         ["day"] = 6_585_322,

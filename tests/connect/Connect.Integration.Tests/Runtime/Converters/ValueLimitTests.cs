@@ -97,6 +97,7 @@ public sealed class ValueLimitTests
         var schema = Schema.OfStruct("M", new Field("n", Schema.Int8));
         var written = await converter.WriteAsync(schema, new Struct(schema) { ["n"] = (sbyte)1 });
 
+        // Replace the value with 300, encoded as a varint.
         var rejected =
             await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync([.. written[..^1], 0xAC, 0x02]));
 

@@ -3,7 +3,7 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Converters;
 
-/// <summary>What headers look like as texts, and which types their texts get.</summary>
+/// <summary>Tests how header values are formatted as text, and how types are inferred from text.</summary>
 public sealed class ValueTextTests
 {
     public static TheoryData<string, Schema?, object?> Texts => new()
