@@ -6,7 +6,7 @@ using Milena.Connectors.Tests.Jdbc;
 
 namespace Milena.Connectors.Tests;
 
-/// <summary>Runs a source of changes against a database as a worker does, and keeps its offset over restarts.</summary>
+/// <summary>Runs a change data capture source against a database as a worker would, keeping its offset across restarts.</summary>
 internal abstract class Capture(TestDatabase database) : ISourceTaskContext, IConnectorContext, IAsyncDisposable
 {
     private SourceTask? _task;
@@ -14,12 +14,12 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
 
     public TestDatabase Database => database;
 
-    /// <summary>Changes take effect at the next start.</summary>
+    /// <summary>The connector settings. Changes take effect at the next start.</summary>
     public Dictionary<string, string?> Settings { get; } = [];
 
     public IReadOnlyDictionary<string, object?>? Offset { get; set; }
 
-    /// <summary>What the status says, by subject.</summary>
+    /// <summary>The status messages that the task has reported, by subject.</summary>
     public ConcurrentDictionary<string, string?> Notes { get; } = [];
 
     /// <summary>The notes that raise an alert.</summary>
@@ -72,8 +72,8 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
             this, connector.Config.Parse(Assert.Single(await connector.DivideAsync(1, default))), default);
     }
 
-    /// <summary>Ends the task, and restarts behind the last record that counts.</summary>
-    /// <param name="offset">Of that record; null for the last one that was read.</param>
+    /// <summary>Stops the task, and starts a new one that resumes after the given offset.</summary>
+    /// <param name="offset">The offset to resume after, or null for that of the last record read.</param>
     public async Task RestartAsync(IReadOnlyDictionary<string, object?>? offset = null)
     {
         Offset = offset ?? Offset;
@@ -81,8 +81,8 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         await StartAsync();
     }
 
-    /// <summary>Reads so many records, and no more may come with them.</summary>
-    /// <param name="arrive">Whether they reach their topics.</param>
+    /// <summary>Polls until <paramref name="count"/> records are read, and asserts that there were no more.</summary>
+    /// <param name="arrive">Whether to tell the task that the records were delivered to their topics.</param>
     public async Task<List<SourceRecord>> ReadAsync(int count, bool arrive = true)
     {
         var records =
@@ -91,21 +91,21 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         return records;
     }
 
-    /// <summary>Polls until a condition holds. No record may come meanwhile.</summary>
+    /// <summary>Polls until a condition holds, and asserts that no record is read in the meantime.</summary>
     public async Task ReadNothingUntilAsync(Func<bool> condition) =>
         Assert.Empty(
             await PollLoop.RunAsync(
                 () => PollAsync(arrive: true), records => records.Count > 0 || condition(), () => Notes.Values));
 
-    /// <summary>Polls until the database serves a query like this.</summary>
+    /// <summary>Polls until the query returns the expected response.</summary>
     public Task WaitForAsync(string query, string response) => ReadNothingUntilAsync(() => Query(query) == response);
 
-    /// <summary>Polls until the offset is as wanted.</summary>
+    /// <summary>Polls until the offset matches the predicate.</summary>
     public Task WaitForOffsetAsync(Func<IReadOnlyDictionary<string, object?>, bool> isWanted) =>
         ReadNothingUntilAsync(() => Offset is not null && isWanted(Offset));
 
-    /// <summary>Polls until the task asks for another try.</summary>
-    /// <returns>The reason.</returns>
+    /// <summary>Polls until the task throws a <see cref="RetriableException"/>.</summary>
+    /// <returns>The exception's message.</returns>
     public async Task<string> WaitForRetryAsync()
     {
         _retryReason = null;
@@ -113,7 +113,7 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         return _retryReason!;
     }
 
-    /// <summary>Polls once. The records have not arrived yet, and include those that carry only an offset.</summary>
+    /// <summary>Polls once without acknowledging delivery. The result includes offset-only records.</summary>
     /// <param name="idle">Ends the wait for a first record.</param>
     public async Task<IReadOnlyList<SourceRecord>> TakeAsync(CancellationToken idle = default)
     {
@@ -127,13 +127,14 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
         }
         catch (RetriableException e)
         {
-            // The worker, too, pauses while the server is away.
+            // Back off while the server is unavailable, as the worker does.
             _retryReason = e.Message;
             await Task.Delay(50);
             return [];
         }
     }
 
+    /// <summary>Stores the last record's offset, and tells the task that the records were delivered.</summary>
     public async Task ArriveAsync(IReadOnlyList<SourceRecord> records)
     {
         if (records.Count > 0)

@@ -13,6 +13,7 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
     public async Task Drops_of_each_stage_and_of_the_plug_in_are_counted_in_few_statuses()
     {
         const int Broken = 1000;
+        // The converter rejects "{broken" and the transform rejects 13. The sink drops 16, rejects 14 and accepts 15.
         string[] values = [.. Enumerable.Repeat("{broken", Broken), "13", "16", "14", "15"];
         await Task.WhenAll(values.Select(async value => await connect.Client.SendAsync("mixed", "1", value)));
         KeepingSink.Hooks["dropping"] = async (context, records) =>
@@ -46,16 +47,16 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
             ("transforms.extract.type", "ExtractField$Value"),
             ("transforms.extract.field", "price"));
 
-        var ofSink = await WhenDroppedAsync("dropping", Broken + 3, recent: Broken + 3);
-        var ofSource = await WhenDroppedAsync("dropping-source", 10, recent: 10);
+        var sinkDrops = await WhenDroppedAsync("dropping", Broken + 3, recent: Broken + 3);
+        var sourceDrops = await WhenDroppedAsync("dropping-source", 10, recent: 10);
 
-        var last = ofSink.GetProperty("last");
-        Assert.Equal(values.Length, ofSink.GetProperty("recentRead").GetInt32());
+        var last = sinkDrops.GetProperty("last");
+        Assert.Equal(values.Length, sinkDrops.GetProperty("recentRead").GetInt32());
         Assert.Equal(
             ("TASK_PUT: 14 does not fit.", "mixed", Broken + 2),
             (last.GetProperty("cause").GetString(), last.GetProperty("topic").GetString(),
                 last.GetProperty("offset").GetInt32()));
-        Assert.Matches("sourceOffset=.*10", ofSource.GetProperty("last").GetProperty("position").GetString());
+        Assert.Matches("sourceOffset=.*10", sourceDrops.GetProperty("last").GetProperty("position").GetString());
         var statuses = await connect.Client.Admin.ListOffsetsAsync("connect-status", OffsetSpec.Latest);
         Assert.InRange(statuses.Sum(end => end.Value.Offset ?? 0), 1, 100);
         await connect.WhenLoggedAsync(
@@ -127,7 +128,7 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
             }
             else
             {
-                // A drop of its own shows in the status that the sink has passed the gap again.
+                // Report one extra drop, so that the status shows when the sink has skipped the deleted range again.
                 context.ReportDropped("the end", "It came twice.");
             }
 

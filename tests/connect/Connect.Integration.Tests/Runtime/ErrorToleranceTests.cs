@@ -9,7 +9,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary><c>errors.tolerance=all</c> skips a record only for an error that is known to be about its data.</summary>
+/// <summary><c>errors.tolerance=all</c> skips a record only if the record's data is known to have caused the error.</summary>
 [Trait("Set", "Full")]
 public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
@@ -116,7 +116,7 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
         Assert.Equal([0, 1, 2, 3, 4, 6, 7], PickySink.Written);
     }
 
-    /// <remarks>A sink that stores its offsets with its data would never get the bad record again.</remarks>
+    /// <remarks>Otherwise a sink that stores its offsets with its data would lose the bad record permanently.</remarks>
     [Theory]
     [InlineData("unreadable", "{")]
     [InlineData("unwritable", "\"")]
@@ -145,10 +145,10 @@ public sealed class ErrorToleranceTests(ConnectInTest connect) : IClassFixture<C
     /// <returns>The task's trace.</returns>
     private async Task<string> WhenFailedAsync(string connector)
     {
-        var status = await connect.WhenStatusAsync(connector, status => FailedOf(status).Any());
-        return FailedOf(status).First().GetProperty("trace").GetString()!;
+        var status = await connect.WhenStatusAsync(connector, status => GetFailedTasks(status).Any());
+        return GetFailedTasks(status).First().GetProperty("trace").GetString()!;
 
-        static IEnumerable<JsonElement> FailedOf(JsonElement status) =>
+        static IEnumerable<JsonElement> GetFailedTasks(JsonElement status) =>
             status.GetProperty("tasks").EnumerateArray().Where(task => ConnectInTest.StateOf(task) == "FAILED");
     }
 }

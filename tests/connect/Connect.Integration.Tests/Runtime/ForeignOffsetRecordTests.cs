@@ -16,7 +16,7 @@ public sealed class ForeignOffsetRecordTests(ConnectInTest connect) : IClassFixt
             $"before-{key.Length}", ("connector.class", Source), ("topic", "before"), ("count", "3"));
         await connect.ReadAsync("before", 3);
 
-        // As a user writes it who wants a connector to restart. Kafka's worker leaves it out and logs that.
+        // A user might write such a tombstone by hand to reset a connector. Kafka's worker logs and skips it.
         await using (var producer = connect.Client.CreateProducer(new ProducerOptions()))
         {
             await producer.SendAsync("connect-offsets", System.Text.Encoding.UTF8.GetBytes(key), null);

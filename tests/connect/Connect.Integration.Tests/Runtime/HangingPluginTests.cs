@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary>A worker that soon gives up what does not end.</summary>
+/// <summary>A worker that abandons a plug-in that does not stop within one second.</summary>
 public sealed class ShortTimeoutWorker : ConnectInTest
 {
     protected override IReadOnlyDictionary<string, string?> MoreSettings { get; } = new Dictionary<string, string?>

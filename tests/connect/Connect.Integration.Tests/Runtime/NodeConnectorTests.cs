@@ -33,23 +33,23 @@ public sealed class NodeConnectorTests : IDisposable
     [Fact]
     public async Task Lines_of_a_file_go_through_a_topic_into_another_file_once_also_after_the_node_was_killed()
     {
-        var from = Path.Combine(_folder, "from.txt");
-        var to = Path.Combine(_folder, "to.txt");
-        await File.WriteAllTextAsync(from, "1\n2\n");
+        var inputFile = Path.Combine(_folder, "from.txt");
+        var outputFile = Path.Combine(_folder, "to.txt");
+        await File.WriteAllTextAsync(inputFile, "1\n2\n");
         await using var cluster =
             await InProcessCluster.StartedAsync([new SchemasModule(), new ConnectModule("Files")], nodes: 1, Arguments);
         await PutAsync(
             cluster[1],
             "in/config",
-            new() { ["connector.class"] = "FileStreamSource", ["file"] = from, ["topic"] = "lines" });
+            new() { ["connector.class"] = "FileStreamSource", ["file"] = inputFile, ["topic"] = "lines" });
         await PutAsync(
             cluster[1],
             "out/config",
-            new() { ["connector.class"] = "FileStreamSink", ["file"] = to, ["topics"] = "lines" });
+            new() { ["connector.class"] = "FileStreamSink", ["file"] = outputFile, ["topics"] = "lines" });
         await WhenCommittedAsync(cluster[1], "in", "position", 4);
         await WhenCommittedAsync(cluster[1], "out", "kafka_offset", 2);
 
-        // The next task of the sink would wait for the session of a killed one.
+        // Stop the sink before the kill. Otherwise its next task would wait for the killed task's session to expire.
         await PutAsync(cluster[1], "out/stop");
         await using (var client = cluster[1].CreateClient())
         {
@@ -60,12 +60,12 @@ public sealed class NodeConnectorTests : IDisposable
 
         await cluster[1].KillAsync();
         await cluster.StopAsync(1);
-        await File.AppendAllTextAsync(from, "3\n");
+        await File.AppendAllTextAsync(inputFile, "3\n");
         await cluster.StartAsync(1, more: Arguments);
         await PutAsync(cluster[1], "out/resume");
 
         await WhenCommittedAsync(cluster[1], "out", "kafka_offset", 3);
-        Assert.Equal(["1", "2", "3"], await File.ReadAllLinesAsync(to));
+        Assert.Equal(["1", "2", "3"], await File.ReadAllLinesAsync(outputFile));
     }
 
     private static Uri UrlOf(MilenaNode node, string path) =>

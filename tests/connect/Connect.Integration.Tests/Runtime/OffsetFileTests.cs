@@ -57,6 +57,7 @@ public sealed class OffsetFileTests : IDisposable
         await using (var first = OffsetFile.Open(Path))
         {
             await WriteAsync(first, "in", 1);
+            // A directory at the path of the temporary file makes the next write fail.
             Directory.CreateDirectory($"{Path}.next");
 
             await Assert.ThrowsAsync<UnauthorizedAccessException>(() => WriteAsync(first, "in", 2));
@@ -64,7 +65,7 @@ public sealed class OffsetFileTests : IDisposable
             Assert.Equal([1L], await PositionsAsync(first, "in"));
         }
 
-        // What a crash in the middle of a write leaves behind.
+        // Simulate a crash during a write, which leaves a partial temporary file.
         Directory.Delete($"{Path}.next");
         await File.WriteAllBytesAsync($"{Path}.next", Kafkas[..50]);
         await using var second = OffsetFile.Open(Path);

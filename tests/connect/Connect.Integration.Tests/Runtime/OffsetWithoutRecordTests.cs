@@ -13,7 +13,7 @@ public sealed class OffsetWithoutRecordTests
         var partition = new Dictionary<string, object?>();
         var delivery = new TaskCompletionSource<RecordPosition>();
         var sent = new SentRecords((_, _) => false);
-        var following = sent.TrackDeliveriesAsync();
+        var tracking = sent.TrackDeliveriesAsync();
         sent.Add(
             new SourceRecord(partition, new Dictionary<string, object?> { ["n"] = 1L }, "t", null, "first"),
             new ValueTask<RecordPosition>(delivery.Task),
@@ -25,21 +25,21 @@ public sealed class OffsetWithoutRecordTests
         await sent.WhenWanted.InTime();
 
         Assert.Equal("first", Assert.Single(sent.TakeArrived()).Value);
-        var (offsets, alone) = sent.TakeOffsets();
+        var (offsets, offsetOnlyRecords) = sent.TakeOffsets();
         Assert.Equal(2L, Assert.Single(offsets).Value.SourceOffset["n"]);
         Assert.Empty(sent.TakeArrived());
-        sent.MarkArrived(alone);
+        sent.MarkArrived(offsetOnlyRecords);
         Assert.True(Assert.Single(sent.TakeArrived()).IsOffsetAlone);
         Assert.False(sent.WhenWanted.IsCompleted);
         sent.Complete();
-        await following;
+        await tracking;
     }
 
     [Fact]
     public void A_record_whose_topic_a_transform_will_name_is_a_record()
     {
-        var nowhere = new Dictionary<string, object?>();
-        Assert.False(new SourceRecord(nowhere, nowhere, "", null, "value").IsOffsetAlone);
-        Assert.True((SourceRecord.OfOffset(nowhere, nowhere) with { Headers = [] }).IsOffsetAlone);
+        var empty = new Dictionary<string, object?>();
+        Assert.False(new SourceRecord(empty, empty, "", null, "value").IsOffsetAlone);
+        Assert.True((SourceRecord.OfOffset(empty, empty) with { Headers = [] }).IsOffsetAlone);
     }
 }

@@ -18,7 +18,7 @@ public sealed class PluginCancellationTests(ConnectInTest connect) : IClassFixtu
 }
 
 /// <summary>
-/// Has nothing to give. What it does when it is cancelled fails, such as closing a connection that is closed.
+/// A source that produces no records, and whose cancellation callback throws, as closing a closed connection might.
 /// </summary>
 public sealed class ObjectingSource : SourceConnector
 {

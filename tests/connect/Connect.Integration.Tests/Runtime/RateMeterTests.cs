@@ -11,15 +11,17 @@ public sealed class RateMeterTests
         var time = new FakeTimeProvider();
         var meter = new RateMeter(time);
         Assert.Null(meter.Sample());
-        Assert.Equal([100], RatesOf(Enumerable.Range(0, 100).Select(step => 500 + (step % 3 * 20))));
 
-        var falling = RatesOf(Enumerable.Repeat(0, 18));
+        // 500 to 540 records every 5 seconds are reported as a steady 100 per second.
+        Assert.Equal([100], GetDistinctRates(Enumerable.Range(0, 100).Select(step => 500 + (step % 3 * 20))));
+
+        var falling = GetDistinctRates(Enumerable.Repeat(0, 18));
         Assert.Equal(0, falling[^1]);
         Assert.InRange(falling.Count, 2, 4);
 
-        List<double?> RatesOf(IEnumerable<int> batches) => [.. batches.Select(Read).Distinct()];
+        List<double?> GetDistinctRates(IEnumerable<int> batches) => [.. batches.Select(AddAndSample).Distinct()];
 
-        double? Read(int records)
+        double? AddAndSample(int records)
         {
             meter.Add(records);
             time.Advance(TimeSpan.FromSeconds(5));

@@ -4,7 +4,7 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary>What programs rely on that were written for Kafka's workers.</summary>
+/// <summary>Tests the REST API behavior that clients of Kafka Connect rely on.</summary>
 public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
     private const string Source = "Milena.Connect.Integration.Tests.Runtime.Plugins.CountingSource";
@@ -86,17 +86,17 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
     [Fact]
     public async Task A_restart_of_failed_tasks_shows_them_as_restarting_and_the_others_as_they_are()
     {
-        await using var slow = new WithoutOwnRestarts();
-        await slow.InitializeAsync();
+        await using var worker = new WithoutOwnRestarts();
+        await worker.InitializeAsync();
         Plugins.CountingSource.Faults["failed-1"] = "It is broken.";
-        await slow.CreateAsync("failed", ("connector.class", Source), ("topic", "failed"), ("tasks.max", "2"));
-        await slow.WhenStatusAsync("failed", status => StatesOf(status) == "RUNNING RUNNING FAILED");
+        await worker.CreateAsync("failed", ("connector.class", Source), ("topic", "failed"), ("tasks.max", "2"));
+        await worker.WhenStatusAsync("failed", status => StatesOf(status) == "RUNNING RUNNING FAILED");
         Plugins.CountingSource.Faults.TryRemove("failed-1", out _);
 
-        var response = await slow.DoAsync("POST", "/connectors/failed/restart?includeTasks=true&onlyFailed=true");
+        var response = await worker.DoAsync("POST", "/connectors/failed/restart?includeTasks=true&onlyFailed=true");
 
         Assert.Equal("RUNNING RUNNING RESTARTING", StatesOf(response));
-        await slow.WhenStateAsync("failed", "RUNNING", tasks: 2);
+        await worker.WhenStateAsync("failed", "RUNNING", tasks: 2);
 
         static string StatesOf(JsonElement status) =>
             string.Join(
@@ -145,10 +145,10 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
             $"name=wrong connector.class=KeepingSink topics=a {given}".Split(' ').Select(text => text.Split('='))
                 .ToDictionary(items => items[0], items => items[1]));
 
-        var form = await connect.DoAsync("PUT", "/connector-plugins/KeepingSink/config/validate", settings);
+        var validation = await connect.DoAsync("PUT", "/connector-plugins/KeepingSink/config/validate", settings);
 
         var (name, error) = Assert.Single(
-            from config in form.GetProperty("configs").EnumerateArray()
+            from config in validation.GetProperty("configs").EnumerateArray()
             from text in config.GetProperty("value").GetProperty("errors").EnumerateArray()
             select (config.GetProperty("value").GetProperty("name").GetString(), text.GetString()));
         Assert.Equal(setting, name);
@@ -223,6 +223,7 @@ public sealed class RestApiTests(ConnectInTest connect) : IClassFixture<ConnectI
         Assert.Equal(
             """{"nothing":{"topics":[]}}""", (await connect.DoAsync("GET", "/connectors/nothing/topics")).GetRawText());
 
+    /// <summary>A worker that does not restart failed tasks automatically within the duration of a test.</summary>
     private sealed class WithoutOwnRestarts : ConnectInTest
     {
         protected override TimeSpan RestartPause => TimeSpan.FromMinutes(10);

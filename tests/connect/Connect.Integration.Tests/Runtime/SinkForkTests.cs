@@ -5,9 +5,13 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary>A plug-in that knows nothing of forks. The value of each record is its offset in the log.</summary>
+/// <summary>
+/// Tests a sink that is unaware of forks. A fork, listed in the topic setting <c>milena.forks</c>, marks a log offset
+/// from which offsets may have been reused for different records. The value of each test record is its log offset.
+/// </summary>
 public sealed class SinkForkTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
+    /// <summary>The amount added to the offsets that the sink sees, for records from the start of the fork on.</summary>
     private const long Shift = 180_000_000_000_000_000;
 
     [Theory]

@@ -69,9 +69,9 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
         await connect.Client.SendAsync("two", "1", "0", partition: 0);
         await connect.Client.SendAsync("two", "2", "1", partition: 1);
 
-        var kept = await WaitForRecordsAsync("tries", 2);
+        var received = await WaitForRecordsAsync("tries", 2);
 
-        Assert.Equal([0L, 1L], kept.Select(record => (long)record.Value!).Order());
+        Assert.Equal([0L, 1L], received.Select(record => (long)record.Value!).Order());
         Assert.Equal(3, tries.Count);
         await connect.WhenStateAsync("tries", "RUNNING", tasks: 2);
     }
@@ -247,7 +247,8 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     /// <remarks>
-    /// The sink has dropped what it kept. Asked once more while its task ends, it has nothing against a commit.
+    /// After a failed flush, a sink may have discarded its buffer. A second flush during shutdown then succeeds, but
+    /// must not lead to a commit.
     /// </remarks>
     [Fact]
     public async Task What_a_sink_could_not_write_is_given_to_it_again()
@@ -267,24 +268,24 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     }
 
     /// <remarks>
-    /// Many sinks write what they have kept when there is enough of it. When that fails, they may have dropped it.
+    /// Many sinks write their buffer during a put, once it is full. If that write fails, they may discard the buffer.
     /// </remarks>
     [Fact]
     public async Task What_a_sink_kept_before_it_failed_is_given_to_it_again()
     {
         const int Count = 20;
-        long? kept = null;
+        long? lastBuffered = null;
         long? dropped = null;
-        KeepingSink.FlushHooks["fails"] = () => kept = null;
+        KeepingSink.FlushHooks["fails"] = () => lastBuffered = null;
         KeepingSink.Hooks["fails"] = (_, records) =>
         {
-            if (records.Count > 0 && dropped is null && kept is not null)
+            if (records.Count > 0 && dropped is null && lastBuffered is not null)
             {
-                dropped = kept;
+                dropped = lastBuffered;
                 throw new InvalidOperationException("The disk is full.");
             }
 
-            kept = records.Count > 0 ? (long)records[^1].Value! : kept;
+            lastBuffered = records.Count > 0 ? (long)records[^1].Value! : lastBuffered;
             return ValueTask.CompletedTask;
         };
         for (var number = 0; number < Count; number++)
@@ -330,19 +331,19 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     [Fact]
     public async Task The_offsets_of_a_stopped_sink_include_its_last_commit()
     {
-        var ending = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var putting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var putMayFinish = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var putStarted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         KeepingSink.Hooks["lingers"] = (_, records) =>
-            new ValueTask(records.Count > 0 && putting.TrySetResult() ? ending.Task : Task.CompletedTask);
+            new ValueTask(records.Count > 0 && putStarted.TrySetResult() ? putMayFinish.Task : Task.CompletedTask);
         await connect.Client.SendAsync("lingering", "1", "1");
         await connect.CreateAsync("lingers", ("connector.class", Sink), ("topics", "lingering"));
         await connect.WhenStateAsync("lingers", "RUNNING");
-        await putting.Task.InTime();
+        await putStarted.Task.InTime();
         await connect.DoAsync("PUT", "/connectors/lingers/stop");
 
         var offsets = connect.DoAsync("GET", "/connectors/lingers/offsets");
         await connect.WhenStateAsync("lingers", "STOPPED", tasks: 0);
-        ending.SetResult();
+        putMayFinish.SetResult();
 
         Assert.Equal(1, ConnectInTest.OffsetOf(await offsets));
     }

@@ -10,7 +10,7 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
     [Trait("Set", "Full")]
     public async Task Say_why_and_since_when_until_their_records_flow_again()
     {
-        var began = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        var startTime = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         KeepingSink.Hooks["asks"] = (_, _) => throw new RetriableException("The shop is closed.");
         KeepingSink.Hooks["tells"] = (context, _) =>
         {
@@ -36,12 +36,12 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
                 ("RUNNING", "The shop is closed."),
                 (ConnectInTest.StateOf(task), retrying.GetProperty("reason").GetString()));
             Assert.InRange(
-                retrying.GetProperty("since").GetInt64(), began, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+                retrying.GetProperty("since").GetInt64(), startTime, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             KeepingSink.Hooks.TryRemove(name, out _);
         }
 
         await connect.WhenStatusAsync("asks", status => !IsRetrying(status));
-        // The next run cannot end a failure that it does not know.
+        // A restart must clear the reported failure, because the new task instance does not know about it.
         await connect.DoAsync("POST", "/connectors/tells/restart?includeTasks=true");
         await connect.WhenStatusAsync(
             "tells",

@@ -9,6 +9,7 @@ namespace Milena.Connect.Integration.Tests.Runtime;
 [Trait("Set", "Full")]
 public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<ConnectInTest>
 {
+    /// <summary>Tolerates record errors, and adds a transform that runs out of memory on the first record.</summary>
     private static readonly (string, string)[] Tolerant =
         [("errors.tolerance", "all"), ("transforms", "hungry"), ("transforms.hungry.type", "Hungry")];
 
@@ -61,7 +62,8 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
     }
 
     /// <param name="failing">
-    /// The first such request fails: while the worker looks for its topics, or while it opens them.
+    /// The API whose first request fails: Metadata while the worker looks for its topics, or DescribeConfigs while it
+    /// opens them.
     /// </param>
     [Theory]
     [InlineData(ApiKey.Metadata)]

@@ -5,9 +5,9 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Runtime;
 
 /// <summary>
-/// Three nodes share the tasks of a source and of a sink, and are killed again and again while lines come.
+/// Three nodes share the tasks of a source and a sink, and are killed repeatedly while lines are appended to the input.
 /// </summary>
-/// <remarks>The table has no key that would hide a line that was read or written twice.</remarks>
+/// <remarks>The target table has no primary key, because a key would hide duplicates.</remarks>
 [Trait("Set", "Full")]
 public sealed class WorkerKillTests : IDisposable
 {
@@ -58,7 +58,7 @@ public sealed class WorkerKillTests : IDisposable
             var (node, options, _) = _nodes[random.Next(_nodes.Count)];
             node.Kill();
             AppendLines();
-            // The others go on without it, or it is back before they notice: both happen.
+            // Cover both cases: the other nodes take over, or the killed node returns before they notice.
             if (random.Next(2) == 0)
             {
                 await WaitForLinesAsync(_written, seed);
@@ -124,7 +124,7 @@ public sealed class WorkerKillTests : IDisposable
         File.AppendAllLines(
             Path.Combine(_folder, "lines.txt"), Enumerable.Range(0, Lines).Select(_ => $"{_written++}"));
 
-    /// <summary>Waits until so many different lines are in the table.</summary>
+    /// <summary>Waits until the table contains the given number of distinct lines.</summary>
     private async Task WaitForLinesAsync(int lines, int seed)
     {
         try
@@ -151,9 +151,9 @@ public sealed class WorkerKillTests : IDisposable
     }
 
     /// <remarks>
-    /// Not read-only: a killed node may have left a journal, which the next one to open the file has to roll back.
+    /// Opens the database for writing, because a killed node may have left a journal that must be rolled back.
     /// </remarks>
-    /// <returns>The first column; nothing where there is no such table yet.</returns>
+    /// <returns>The first column of each row, or an empty list if the table does not exist yet.</returns>
     private List<string> Query(string sql)
     {
         using var connection = new SqliteConnection($"Data Source={Database};Mode=ReadWrite;Default Timeout=60");

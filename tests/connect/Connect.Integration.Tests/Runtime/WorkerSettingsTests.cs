@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime;
 
-/// <summary>What stands in a worker's own configuration.</summary>
+/// <summary>Tests worker-level settings.</summary>
 public sealed class WorkerSettingsTests
 {
     private static readonly Dictionary<string, string?> Connector = new()

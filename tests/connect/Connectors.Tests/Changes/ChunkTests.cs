@@ -25,6 +25,7 @@ public sealed class ChunkTests
     [Fact]
     public void Changes_replace_the_rows_of_their_old_and_new_keys_in_their_own_table()
     {
+        // The arguments are the row before and after the change. Two nulls mean a truncation.
         _chunk.Apply(TableOf("other", "id", "a", "b"), null, null);
         _chunk.Apply(Table, ["1", null, null], ["2", "x", "y"]);
         _chunk.Apply(Table, ["4", null, null], null);

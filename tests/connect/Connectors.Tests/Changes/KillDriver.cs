@@ -6,21 +6,21 @@ namespace Milena.Connectors.Tests.Changes;
 /// Polls a started source into a <see cref="TopicReplay"/>, and kills it as a crash of its worker would.
 /// </summary>
 /// <param name="isExactlyOnce">
-/// Whether the offset of the last record that arrived is stored. Otherwise an earlier one may be.
+/// True to restart from the offset of the last delivered record. False to restart from a random, possibly earlier offset.
 /// </param>
 internal sealed class KillDriver(Capture capture, Random random, bool isExactlyOnce)
 {
     /// <summary>
-    /// The offsets from which the next run may start: the last one that the task knows as stored, and those after it.
+    /// The offsets from which the next task may start: the last one confirmed to the task as stored, and all later ones.
     /// </summary>
     private readonly List<IReadOnlyDictionary<string, object?>?> _offsets = [capture.Offset];
 
     public TopicReplay Topics { get; } = new();
 
-    /// <summary>All that have arrived, also those that came again after a kill.</summary>
+    /// <summary>All delivered records, including redeliveries after a kill.</summary>
     public List<SourceRecord> Records { get; } = [];
 
-    /// <summary>Polls once, and all records arrive.</summary>
+    /// <summary>Polls once, and delivers all records.</summary>
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {
         var records = await TakeAsync();
@@ -35,7 +35,7 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
     }
 
     /// <summary>
-    /// Polls once, lets only some of the records arrive, and starts a new task with the capture's current settings.
+    /// Polls once, delivers a random prefix of the records, and starts a new task with the capture's current settings.
     /// </summary>
     public async Task KillAsync()
     {
@@ -57,7 +57,7 @@ internal sealed class KillDriver(Capture capture, Random random, bool isExactlyO
         PollLoop.RunAsync(
             PollAsync, _ => !findDifferences().Any(), () => capture.Notes.Values.Concat(findDifferences().Take(5)));
 
-    /// <summary>An idle task would wait much longer, and a test with many steps would spend its time there.</summary>
+    /// <summary>Polls with a short timeout, because an idle task's normal wait would slow down tests with many steps.</summary>
     private async Task<IReadOnlyList<SourceRecord>> TakeAsync()
     {
         using var idle = new CancellationTokenSource(TimeSpan.FromMilliseconds(100));

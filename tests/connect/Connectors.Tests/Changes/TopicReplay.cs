@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Changes;
 
 /// <summary>
-/// The tables that a consumer builds from the records of a source of changes. Values are kept as texts.
+/// Rebuilds tables from change data capture records, as a consumer would. Values are stored as text.
 /// </summary>
 internal sealed class TopicReplay
 {
@@ -32,7 +32,7 @@ internal sealed class TopicReplay
             return;
         }
 
-        // A key counts by its values, so that a row stays the same when a column is renamed or widened.
+        // Identify a row by its key's values only, so that renaming or widening a column does not change its identity.
         var key = record.Key is Struct fields
             ? string.Join('\0', FieldsOf(fields).Values)
             : FindRow(rows, (Struct?)change["before"]);
@@ -49,8 +49,8 @@ internal sealed class TopicReplay
     /// Compares a topic with its table. Only columns that a row's last record has are compared, because DDL writes no
     /// records.
     /// </summary>
-    /// <param name="table">Its rows, with the values as <see cref="TextOf"/> writes them.</param>
-    /// <param name="identity">Columns that tell rows apart, and that the table has always had.</param>
+    /// <param name="table">The table's rows, with values formatted by <see cref="TextOf"/>.</param>
+    /// <param name="identity">Columns that identify a row, and that have existed since the table was created.</param>
     public IEnumerable<string> FindDifferences(
         string topic, IEnumerable<Dictionary<string, string>> table, params string[] identity)
     {
@@ -85,6 +85,7 @@ internal sealed class TopicReplay
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
+    /// <summary>For a table without a key, returns the synthetic key of the row matching the old values, or a new key.</summary>
     private string FindRow(Dictionary<string, Dictionary<string, string>> rows, Struct? before)
     {
         var old = before is null ? null : FieldsOf(before);

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.ClickHouse;
 
-/// <summary>A server of these tests, in a folder of its own. It is started when it is first needed.</summary>
+/// <summary>A ClickHouse server for these tests, in a temporary folder. It is started on first use.</summary>
 public sealed class ClickHouseProcess : IDisposable
 {
     private static readonly string? Program = new[]

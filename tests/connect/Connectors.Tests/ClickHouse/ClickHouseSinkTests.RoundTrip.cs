@@ -11,6 +11,7 @@ namespace Milena.Connectors.Tests.ClickHouse;
 /// </summary>
 public sealed partial class ClickHouseSinkTests
 {
+    /// <summary>The column types to test. Day 49,672 and second 4,291,747,199 are the end of the year 2105.</summary>
     private static readonly Kind[] Kinds =
     [
         .. Enumerable.Range(0, 4).Select(power => 8 << power).SelectMany(bits => new[]
@@ -81,15 +82,16 @@ public sealed partial class ClickHouseSinkTests
             $"CREATE TABLE {table} (id Int64, {string.Join(", ", columns.Select(column => $"{column.Name} {column.Kind.Type}"))}) ENGINE = Memory");
         var records = new List<SinkRecord>();
         var expected = new List<List<(object? Value, byte[] Bytes)>>();
-        var bad = new List<long>();
+        var invalidIds = new List<long>();
         for (var id = 0L; id < 60; id++)
         {
             var cells = columns.ConvertAll(column => column.Kind.Next(random));
-            var spoiled = random.Next(columns.Count * 3);
-            if (spoiled < columns.Count && columns[spoiled].Kind.Mismatches is { Length: > 0 } misfits)
+            // In about a third of the rows, replace one cell with a value that does not fit its column.
+            var invalidColumn = random.Next(columns.Count * 3);
+            if (invalidColumn < columns.Count && columns[invalidColumn].Kind.Mismatches is { Length: > 0 } invalidValues)
             {
-                cells[spoiled] = (Pick(random, misfits), []);
-                bad.Add(id);
+                cells[invalidColumn] = (Pick(random, invalidValues), []);
+                invalidIds.Add(id);
             }
             else
             {
@@ -102,7 +104,7 @@ public sealed partial class ClickHouseSinkTests
 
         await sink.PutAsync([.. records]);
 
-        Assert.Equal(bad, sink.Rejected.Select(rejected => rejected.Offset).Order());
+        Assert.Equal(invalidIds, sink.Rejected.Select(rejected => rejected.Offset).Order());
         foreach (var (index, (name, kind)) in columns.Index())
         {
             var stored = await server.ReadAsync($"SELECT {name} FROM {table} ORDER BY id FORMAT RowBinary");
@@ -142,6 +144,7 @@ public sealed partial class ClickHouseSinkTests
         return (items.ConvertAll(item => item.Value), [(byte)items.Count, .. items.SelectMany(item => item.Bytes)]);
     }, [.. kind.Mismatches.Select(misfit => new[] { misfit }), new object?[] { null }]);
 
-    /// <param name="Next">Makes a value that fits, and its bytes in the format <c>RowBinary</c>.</param>
+    /// <param name="Next">Generates a valid value, and its bytes in the <c>RowBinary</c> format.</param>
+    /// <param name="Mismatches">Values that the column type must reject.</param>
     private sealed record Kind(string Type, Func<Random, (object? Value, byte[] Bytes)> Next, object[] Mismatches);
 }

@@ -62,7 +62,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
             await server.RunAsync("SELECT id, n, note FROM latest FINAL ORDER BY id"));
     }
 
-    /// <remarks>Debian's server lacks the setting, so a mock stands for newer ones.</remarks>
+    /// <remarks>Debian's ClickHouse version lacks this setting, so a mock simulates a newer server.</remarks>
     [Fact]
     public async Task A_server_that_fills_in_defaults_gets_rows_with_different_fields_in_one_statement()
     {
@@ -271,10 +271,10 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
         await sink.PutAsync(record);
         await sink.PutAsync(Record("orders", ("id", 1L)));
 
-        var marks = inserts.ToArray();
-        Assert.Equal(64, marks[0].Length);
-        Assert.Equal(marks[0], marks[1]);
-        Assert.NotEqual(marks[0], marks[2]);
+        var tokens = inserts.ToArray();
+        Assert.Equal(64, tokens[0].Length);
+        Assert.Equal(tokens[0], tokens[1]);
+        Assert.NotEqual(tokens[0], tokens[2]);
     }
 
     [Theory]
@@ -287,6 +287,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     public void Columns_of_newer_servers_are_known(string type, string expected)
     {
         object value = new DateTime(2024, 5, 1, 12, 0, 0, 250, DateTimeKind.Utc);
+        // Wrap the timestamp to match the outer type: Array, Map or Tuple.
         value = type[..3] switch
         {
             "Arr" => new object?[] { new object?[] { value, value } },

@@ -3,12 +3,12 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 
-/// <summary>Kafka's own distributed worker, from the jars in <c>KAFKA_LIBS</c>, on a broker of Milena's.</summary>
+/// <summary>Runs Kafka's distributed Connect worker, from the jars in <c>KAFKA_LIBS</c>, against a Milena broker.</summary>
 internal sealed class KafkaWorker : IDisposable
 {
     private readonly Process _process;
 
-    /// <param name="folder">For its configuration.</param>
+    /// <param name="folder">The folder in which to write the worker's configuration file.</param>
     public KafkaWorker(string broker, string folder, IEnumerable<KeyValuePair<string, string>> settings)
     {
         Address = new Uri($"http://127.0.0.1:{FreePorts.One()}");
@@ -21,7 +21,7 @@ internal sealed class KafkaWorker : IDisposable
                 $"bootstrap.servers={broker}",
                 "group.id=connect-cluster",
                 $"listeners={Address.ToString().TrimEnd('/')}",
-                // The default also scans every class of every jar, and finds the same plug-ins.
+                // The default mode finds the same plug-ins, but additionally scans every class of every jar.
                 "plugin.discovery=service_load",
                 .. topics,
                 .. settings.Select(setting => $"{setting.Key}={setting.Value}")
@@ -41,7 +41,7 @@ internal sealed class KafkaWorker : IDisposable
                 RedirectStandardOutput = true,
                 RedirectStandardError = true
             })!;
-        // Its log goes nowhere: the pipe's reader throws the lines away.
+        // Read and discard the output, so that the process does not block on a full pipe.
         _process.OutputDataReceived += (_, _) => { };
         _process.ErrorDataReceived += (_, _) => { };
         _process.BeginOutputReadLine();

@@ -4,7 +4,8 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 public sealed class KafkaWorkerComparisonTests(TwoWorkers workers) : IClassFixture<TwoWorkers>
 {
     /// <remarks>
-    /// One test, because the start of Kafka's worker costs most, and the calls need workers without connectors.
+    /// This is a single test because starting Kafka's worker is the main cost, and because the REST comparison must
+    /// run first, while the workers have no connectors.
     /// </remarks>
     [SkippableFact]
     public async Task Responses_and_records_are_those_of_Kafkas_worker()

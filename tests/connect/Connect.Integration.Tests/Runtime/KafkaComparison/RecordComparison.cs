@@ -59,10 +59,10 @@ internal static class RecordComparison
             }
 
             var sink = (string)pipeline["sink"]!;
-            var letters = (int?)pipeline["letters"] ?? 0;
-            await rest.RunAsync($"LINES {sink}.txt {pipeline["records"]!.AsArray().Count - letters}");
+            var deadLetterCount = (int?)pipeline["letters"] ?? 0;
+            await rest.RunAsync($"LINES {sink}.txt {pipeline["records"]!.AsArray().Count - deadLetterCount}");
             var lines = await File.ReadAllTextAsync(Path.Combine(folder, $"{sink}.txt"));
-            var deadLetters = letters > 0 ? await ReadAsync(client, "letters", letters) : "";
+            var deadLetters = deadLetterCount > 0 ? await ReadAsync(client, "letters", deadLetterCount) : "";
             written.Add($"{sink}:\n{lines}{deadLetters}");
         }
 

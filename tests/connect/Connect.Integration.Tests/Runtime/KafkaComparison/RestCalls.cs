@@ -9,8 +9,8 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 /// <param name="Headers">Content-Type and Location.</param>
 internal sealed record RestResponse(int Status, string Headers, string Body);
 
-/// <summary>Sends the calls of a table to a worker.</summary>
-/// <param name="folder">Stands where the table says DIR.</param>
+/// <summary>Runs the lines of a script file, such as <c>calls.txt</c>, against a worker's REST API.</summary>
+/// <param name="folder">Replaces the placeholder DIR in the script.</param>
 internal sealed class RestCalls(Uri worker, string folder) : IDisposable
 {
     private readonly HttpClient _http = new() { BaseAddress = worker, Timeout = Wait.Timeout };
@@ -21,8 +21,12 @@ internal sealed class RestCalls(Uri worker, string folder) : IDisposable
             .Where(line => line.Length > 0 && line[0] != '#'),
     ];
 
+    /// <summary>
+    /// Runs one line: "UNTIL connector state tasks" waits for a status, "LINES file count" waits for a file's lines,
+    /// and "comparison method path [body]" sends a request.
+    /// </summary>
     /// <returns>
-    /// What it responded, with the same words for what differs between workers; null for a line that only waits.
+    /// The response, with the worker's folder and address replaced by placeholders; null for an UNTIL line.
     /// </returns>
     public async Task<RestResponse?> RunAsync(string line)
     {

@@ -6,7 +6,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 /// <summary>Sends the calls of <c>calls.txt</c> to both workers.</summary>
 internal static class RestComparison
 {
-    /// <summary>They belong to the worker and not to its interface.</summary>
+    /// <summary>JSON members that are specific to a worker implementation, and are therefore not compared.</summary>
     private static readonly HashSet<string> IgnoredMembers = ["version", "trace", "worker_id", "notes", "warnings"];
 
     public static async Task<List<string>> FindDifferencesAsync(TwoWorkers workers)
@@ -14,8 +14,8 @@ internal static class RestComparison
         var differences = new List<string>();
         foreach (var line in RestCalls.Read("calls.txt"))
         {
-            // Both workers carry out changes in the background, and show them only when they have read them back from
-            // their topics.
+            // Both workers apply changes asynchronously, after reading them back from their topics. Reads are
+            // therefore retried until the responses match.
             var mayLag = line.Contains(" GET /connectors", StringComparison.Ordinal);
             var difference =
                 await Wait.UntilAsync(() => DifferenceAsync(line), found => found is null || !mayLag, expected: line);
@@ -31,30 +31,30 @@ internal static class RestComparison
         async Task<string?> DifferenceAsync(string line)
         {
             var responses = await Task.WhenAll(workers.Kafka.Calls.RunAsync(line), workers.Milena.Calls.RunAsync(line));
-            return responses is [{ } kafkas, { } ours] ? Compare(line.Split(' ')[0], kafkas, ours) : null;
+            return responses is [{ } kafkaResponse, { } ours] ? Compare(line.Split(' ')[0], kafkaResponse, ours) : null;
         }
     }
 
-    /// <returns>Null where they are the same.</returns>
-    private static string? Compare(string what, RestResponse kafkas, RestResponse ours) => what switch
+    /// <returns>A description of the difference, or null if the responses match.</returns>
+    private static string? Compare(string comparison, RestResponse kafkaResponse, RestResponse ours) => comparison switch
     {
-        "status" => DescribeDifference(kafkas.Status, ours.Status),
+        "status" => DescribeDifference(kafkaResponse.Status, ours.Status),
         "400" => DescribeDifference(400, ours.Status),
-        "form" => DescribeDifference(kafkas.Status, ours.Status)
-            ?? CompareForms(JsonNode.Parse(kafkas.Body)!, JsonNode.Parse(ours.Body)!),
+        "form" => DescribeDifference(kafkaResponse.Status, ours.Status)
+            ?? CompareForms(JsonNode.Parse(kafkaResponse.Body)!, JsonNode.Parse(ours.Body)!),
         _ => DescribeDifference(
-            (kafkas.Status, kafkas.Headers, NormalizeBody(kafkas.Body)),
+            (kafkaResponse.Status, kafkaResponse.Headers, NormalizeBody(kafkaResponse.Body)),
             (ours.Status, ours.Headers, NormalizeBody(ours.Body))),
     };
 
-    private static string? DescribeDifference<T>(T kafkas, T ours) =>
-        Equals(kafkas, ours) ? null : $"Kafka's worker: {kafkas}\n  Milena's: {ours}";
+    private static string? DescribeDifference<T>(T kafkaValue, T ours) =>
+        Equals(kafkaValue, ours) ? null : $"Kafka's worker: {kafkaValue}\n  Milena's: {ours}";
 
-    private static string? CompareForms(JsonNode kafkas, JsonNode ours)
+    private static string? CompareForms(JsonNode kafkaResult, JsonNode ours)
     {
-        return DescribeDifference((string?)kafkas["name"], (string?)ours["name"])
-            ?? DescribeDifference((int)kafkas["error_count"]!, (int)ours["error_count"]!)
-            ?? SettingsWithErrors(kafkas)
+        return DescribeDifference((string?)kafkaResult["name"], (string?)ours["name"])
+            ?? DescribeDifference((int)kafkaResult["error_count"]!, (int)ours["error_count"]!)
+            ?? SettingsWithErrors(kafkaResult)
                 .Except(SettingsWithErrors(ours))
                 .Select(name => $"Only Kafka's worker refuses {name}.")
                 .FirstOrDefault();
@@ -76,7 +76,7 @@ internal static class RestComparison
         }
     }
 
-    /// <summary>The members of an object have no order, and each worker words its messages itself.</summary>
+    /// <summary>Sorts object members, and masks message texts, whose wording differs between the workers.</summary>
     private static JsonNode? NormalizeJson(JsonNode? node) => node switch
     {
         JsonObject members => new JsonObject(

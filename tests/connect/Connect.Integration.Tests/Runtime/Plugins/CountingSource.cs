@@ -6,20 +6,23 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
-/// <summary>Counts: each task from 1 to <c>count</c>, and on from where it was.</summary>
+/// <summary>A source whose tasks each emit the numbers 1 to <c>count</c>, resuming from their stored offset.</summary>
 public sealed class CountingSource : SourceConnector
 {
-    /// <summary>A fault of a task that does not come back.</summary>
+    /// <summary>A value for <see cref="Faults"/> that makes a task or connector hang forever.</summary>
     public const string Hangs = "hangs";
 
-    /// <summary>The numbers of one batch.</summary>
+    /// <summary>The maximum number of records that one poll returns.</summary>
     public const int AtOnce = 7;
 
     private static readonly TestSignal Arrivals = new();
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
-    /// <summary>Tasks that fail, by connector and index, with the reason; also connectors that hang, by name.</summary>
+    /// <summary>
+    /// Faults to inject. A task's key is "connector-index", and its value is an error message or <see cref="Hangs"/>.
+    /// A connector's key is its name, and only <see cref="Hangs"/> applies.
+    /// </summary>
     public static ConcurrentDictionary<string, string> Faults { get; } = [];
 
     /// <summary>The connectors and tasks that have begun to hang.</summary>
@@ -28,10 +31,10 @@ public sealed class CountingSource : SourceConnector
     /// <summary>Called before each poll of a task, by connector and index.</summary>
     public static ConcurrentDictionary<string, Action> PollHooks { get; } = [];
 
-    /// <summary>The last number that each task knows to have arrived.</summary>
+    /// <summary>For each task, the last number whose delivery was acknowledged.</summary>
     public static ConcurrentDictionary<string, long> Arrived { get; } = [];
 
-    /// <summary>The offset that each task has had stored at its end.</summary>
+    /// <summary>For each task, its final offset, once the worker has confirmed that it is stored.</summary>
     public static ConcurrentDictionary<string, long> Stored { get; } = [];
 
     public override ConfigDefinition Config { get; } =
@@ -49,7 +52,7 @@ public sealed class CountingSource : SourceConnector
         new("secret", ConfigType.Password, "Not used.") { Default = "" },
     ];
 
-    /// <summary>Completes when a task knows that a number above this one has arrived.</summary>
+    /// <summary>Completes when the delivery of a greater number is acknowledged to the task.</summary>
     public static Task WhenArrivedAfterAsync(string task, long number) =>
         Arrivals.WhenAsync(() => Arrived.GetValueOrDefault(task) > number);
 
@@ -65,7 +68,7 @@ public sealed class CountingSource : SourceConnector
             : Task.CompletedTask;
     }
 
-    /// <summary>As most connectors do, it copies its own settings.</summary>
+    /// <summary>Gives each task a copy of the connector's settings, as most connectors do.</summary>
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>
         new(
@@ -80,7 +83,7 @@ public sealed class CountingSource : SourceConnector
 
     public override SourceTask CreateTask() => new CountingTask();
 
-    /// <summary>Some plug-ins ignore their cancellation token.</summary>
+    /// <summary>Never completes, like a plug-in that ignores its cancellation token.</summary>
     private static Task HangAsync(string name)
     {
         Hanging.Add(name);
@@ -132,7 +135,7 @@ public sealed class CountingSource : SourceConnector
                 return [];
             }
 
-            // Some at once, so that their order shows.
+            // Return several records per poll, so that tests can check their order.
             var numbers = Enumerable.Range(1, (int)Math.Min(AtOnce, _count - _last))
                 .Select(step => _last + step)
                 .ToList();

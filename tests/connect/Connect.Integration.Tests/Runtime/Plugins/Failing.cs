@@ -18,7 +18,7 @@ public sealed class Throwing : Transform
     public override ConnectRecord? Apply(ConnectRecord record) => throw Errors[record.Topic];
 }
 
-/// <summary>Takes no batch with the value 5, and writes all others.</summary>
+/// <summary>A sink that rejects any batch containing the value 5, and writes all other batches.</summary>
 public sealed class PickySink : SinkConnector
 {
     public static Recorded<long> Written { get; } = [];

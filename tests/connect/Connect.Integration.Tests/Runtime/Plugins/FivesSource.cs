@@ -4,8 +4,8 @@ using Milena.Connect.Api;
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
 /// <summary>
-/// Counts, and ends its transactions itself: five numbers are in each. It gives up the one with the numbers from 6 to
-/// 10.
+/// A source that emits consecutive numbers and defines its own transactions of five numbers each. It aborts the
+/// transaction with the numbers 6 to 10.
 /// </summary>
 [DisplayName("Fives")]
 [Description("Counts in fives.")]

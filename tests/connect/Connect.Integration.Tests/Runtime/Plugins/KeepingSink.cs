@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
-/// <summary>Keeps what it gets, by connector.</summary>
+/// <summary>A sink that stores the records it receives in memory, by connector name.</summary>
 /// <remarks>
 /// All test classes share its records and hooks, so no two tests may give their connectors the same name.
 /// </remarks>
@@ -21,7 +21,7 @@ public sealed class KeepingSink : SinkConnector
     /// <summary>The offset that a task seeks in each partition that it is given, by connector.</summary>
     public static ConcurrentDictionary<string, long> StoredOffsets { get; } = [];
 
-    /// <summary>What happened besides: partitions that came and went.</summary>
+    /// <summary>A log of the open and close calls, each with the connector name and the number of partitions.</summary>
     public static ConcurrentQueue<string> Events { get; } = [];
 
     public override ConfigDefinition Config { get; } = [];

@@ -4,7 +4,7 @@ using Milena.Connect.Runtime;
 
 namespace Milena.Connect.Integration.Tests.Runtime.Plugins;
 
-/// <summary>Refuses a value, or leaves it out.</summary>
+/// <summary>Throws for records with the configured value, or drops them silently if <c>quiet</c> is set.</summary>
 [Plugin("org.example.Refuse$Value")]
 public sealed class RejectValue : Transform
 {
@@ -64,7 +64,7 @@ public sealed class IsEven : Predicate
     public override bool Test(ConnectRecord record) => (long)record.Value! % 2 == 0;
 }
 
-/// <summary>Needs a second try for each record.</summary>
+/// <summary>Throws a retriable error on the first attempt for each record, and succeeds on the second.</summary>
 public sealed class SecondTry : Transform
 {
     private ConnectRecord? _tried;
@@ -87,7 +87,7 @@ public sealed class SecondTry : Transform
     }
 }
 
-/// <summary>Has no memory for the first record of each topic, once in the life of the process.</summary>
+/// <summary>Simulates running out of memory on the first record of each topic, once per process.</summary>
 public sealed class Hungry : Transform
 {
     private static readonly ConcurrentDictionary<string, bool> Failed = [];

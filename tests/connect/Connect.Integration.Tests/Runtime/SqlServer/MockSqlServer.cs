@@ -9,15 +9,15 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Runtime.SqlServer;
 
 /// <summary>
-/// The part of SQL Server's protocol (MS-TDS 7.4) with which Microsoft's driver inserts into a table with the text
-/// column <c>name</c>. Names are <c>good7</c> or <c>bad7</c>. Each error rolls the transaction back and ends the
-/// request, as a failed conversion does.
+/// Implements just enough of SQL Server's protocol (MS-TDS 7.4) for Microsoft's driver to insert into a table with one
+/// text column, <c>name</c>. A value such as <c>good7;</c> is accepted as row 7, and <c>bad7;</c> is rejected. Each
+/// error rolls back the transaction and ends the request, as a failed conversion does.
 /// </summary>
 internal sealed partial class MockSqlServer : IDisposable
 {
     public const int ConversionFailed = 245;
 
-    /// <summary>An error number that stands for a connection that breaks.</summary>
+    /// <summary>A pseudo error number that makes the server drop the connection.</summary>
     public const int Disconnect = -1;
 
     private const int HeaderBytes = 8;
@@ -47,10 +47,10 @@ internal sealed partial class MockSqlServer : IDisposable
     /// <summary>The numbers of the rows that are committed.</summary>
     public Recorded<int> Rows { get; } = [];
 
-    /// <summary>The errors that inserts have got.</summary>
+    /// <summary>The error numbers returned for inserts so far.</summary>
     public Recorded<int> Errors { get; } = [];
 
-    /// <summary>The error that each insert gets; 0 for none.</summary>
+    /// <summary>The error number to return for every insert, or 0 for none.</summary>
     public int Error
     {
         set => _error = value;
@@ -73,6 +73,7 @@ internal sealed partial class MockSqlServer : IDisposable
     /// <summary>The result of the dialect's query for columns: name, type, and four flags.</summary>
     private static byte[] EncodeColumns()
     {
+        // Types: 0xE7 is NVARCHAR and 0x26 is INTN. Tokens: 0x81 is COLMETADATA, 0xD1 is ROW and 0xFF is DONEINPROC.
         byte[] text = [0, 0, 0, 0, 1, 0, 0xE7, 0, 1, .. Collation, 0];
         byte[] flag = [0, 0, 0, 0, 1, 0, 0x26, 1, 0];
         return
@@ -106,6 +107,7 @@ internal sealed partial class MockSqlServer : IDisposable
             var packet = new byte[BinaryPrimitives.ReadUInt16BigEndian(header.AsSpan(2)) - HeaderBytes];
             await stream.ReadExactlyAsync(packet);
             request.AddRange(packet);
+            // Bit 0 of the status byte marks the last packet of a message.
             if ((header[1] & 1) == 0)
             {
                 continue;
@@ -128,6 +130,7 @@ internal sealed partial class MockSqlServer : IDisposable
     {
         // Pre-login: version 16, without encryption.
         0x12 => [0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xFF, 16, 0, 0, 0, 0, 0, 2],
+        // Login: the collation, then a LOGINACK token.
         0x10 =>
         [
             .. EncodeEnvChange([7, 5, .. Collation, 0]),
@@ -159,7 +162,7 @@ internal sealed partial class MockSqlServer : IDisposable
         return [.. EncodeEnvChange(change), .. EncodeDone()];
     }
 
-    /// <param name="calls">The bytes of the request without zeros, so that its texts can be searched.</param>
+    /// <param name="calls">The request with zero bytes removed, so that its UTF-16 strings can be searched.</param>
     private byte[]? HandleRpcRequest(string calls, List<int> uncommitted)
     {
         if (calls.Contains("sys.columns", StringComparison.Ordinal))
@@ -175,7 +178,7 @@ internal sealed partial class MockSqlServer : IDisposable
         }
 
         var errorFlag = error == 0 ? 0 : Failed;
-        var ends = names.SelectMany((_, index) =>
+        var doneTokens = names.SelectMany((_, index) =>
         {
             var moreFlags = index < names.Count - 1 ? 0x80 | More : 0;
             return EncodeDone(DoneProcedure, moreFlags | errorFlag);
@@ -183,7 +186,7 @@ internal sealed partial class MockSqlServer : IDisposable
         if (error == 0)
         {
             uncommitted.AddRange(names.Select(name => int.Parse(name.Groups[2].Value, CultureInfo.InvariantCulture)));
-            return [.. ends];
+            return [.. doneTokens];
         }
 
         uncommitted.Clear();
@@ -192,6 +195,6 @@ internal sealed partial class MockSqlServer : IDisposable
             0xAA, [.. EncodeNumber(error, 4), 1, 16, .. EncodeText($"Error {error}.", 2), 0, 0, .. EncodeNumber(1, 4)]);
         return error == Disconnect
             ? null
-            : [.. message, .. EncodeEnvChange([TransactionRolledBack, 0, .. TransactionId]), .. ends];
+            : [.. message, .. EncodeEnvChange([TransactionRolledBack, 0, .. TransactionId]), .. doneTokens];
     }
 }

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Connect.Integration.Tests.Runtime.SqlServer;
 
 /// <summary>
-/// The JDBC sink with Microsoft's driver and a mock. The driver needs cultures, which only a node of its own can have.
+/// Tests the JDBC sink with Microsoft's driver against a mock server. The driver does not work with invariant
+/// globalization, so the node runs as a separate process.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class SqlServerOutageTests
@@ -15,6 +16,7 @@ public sealed class SqlServerOutageTests
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts a node; PROFILE=nightly has it");
         const int PerOutage = 10;
+        // Read-only database, full filegroup, full transaction log, lock timeout, lost connection, permission denied.
         int[] outages = [3906, 1105, 9002, 1222, MockSqlServer.Disconnect, 229];
         using var server = new MockSqlServer();
         using var node = new NodeProcess { Variables = { ["DOTNET_SYSTEM_GLOBALIZATION_INVARIANT"] = "false" } };

@@ -4,11 +4,11 @@ using Milena.Wire;
 namespace Milena.Connect.Integration.Tests.Runtime.Transactions;
 
 /// <summary>
-/// The connections of a program that is killed at one of the requests that its transactions are made of. From then on,
-/// the brokers hear nothing of it.
+/// A transport that simulates killing the client process at a chosen transactional request (InitProducerId, Produce or
+/// EndTxn). Later requests hang without reaching a broker.
 /// </summary>
-/// <param name="steps">How many such requests there are before that one.</param>
-/// <param name="arrives">Whether the broker still gets it, and responds in vain.</param>
+/// <param name="steps">The number of transactional requests that succeed before the kill.</param>
+/// <param name="arrives">Whether the request at the kill still reaches the broker. Its response is discarded.</param>
 internal sealed class DyingTransport(int steps, bool arrives) : ITransport
 {
     private readonly TcpTransport _transport = new();
@@ -21,7 +21,7 @@ internal sealed class DyingTransport(int steps, bool arrives) : ITransport
 
     public bool RespondsInOrder => _transport.RespondsInOrder;
 
-    /// <summary>Releases the calls that wait, so that the objects of the program can be disposed.</summary>
+    /// <summary>Fails the hanging calls, so that the client can be disposed.</summary>
     public void Bury() => _buried.TrySetResult();
 
     public async Task<IBrokerConnection> ConnectAsync(

@@ -50,7 +50,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         Assert.Equal([.. Numbers(1, 5), .. Numbers(11, 15)], await ReadAsync("fives", 10));
         Assert.Equal(15, ConnectInTest.OffsetOf(await connect.WhenCommittedAsync("fives", 15)));
 
-        // What it has not ended is dropped with the task, and read again.
+        // Reconfiguring restarts the task. Its open transaction (16 to 18) is aborted, and those numbers are read again.
         await connect.DoAsync(
             "PUT",
             "/connectors/fives/config",
@@ -68,7 +68,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
             "/connectors/alone/config",
             """{"connector.class":"CountingSource","topic":"alone","count":"9","offsets.storage.topic":"alone-offsets"}""");
 
-        // It goes on where the topic of the workers says.
+        // The dedicated topic is empty at first, so the task resumes from the workers' shared offsets topic.
         Assert.Equal(Numbers(1, 9), await ReadAsync("alone", 9));
         await connect.WhenCommittedAsync("alone", 9);
         Assert.Equal(
@@ -105,12 +105,12 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
         await connect.CreateAsync(
             "split", ("connector.class", Counting), ("topic", "split"), ("count", "5"), ("tasks.max", "2"));
         await ReadAsync("split", 10);
-        // Behind its numbers, each stores an offset in one more transaction. Fenced within that, it would restart, and
-        // take its id back from the zombie.
+        // Wait for each task's final, offset-only transaction. If the zombie fenced a task during that transaction,
+        // the task would restart and take back its transactional id.
         await CountingSource.WhenStoredAsync("split-0", 5);
         await CountingSource.WhenStoredAsync("split-1", 5);
 
-        // As a task of a worker that the others take for dead.
+        // Simulate a task that still runs on a worker that the other workers consider dead.
         await using var zombie = connect.Client.CreateProducer(
             new ProducerOptions { TransactionalId = "connect-cluster-split-1" });
         await using var transaction = await zombie.BeginTransactionAsync();
@@ -144,7 +144,7 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
     [InlineData("offsets.storage.topic", " ", "not valid for offsets.storage.topic: It cannot be empty")]
     public async Task What_a_connector_cannot_do_is_refused(string name, string value, string problem)
     {
-        var form = await connect.DoAsync(
+        var validation = await connect.DoAsync(
             "PUT", "/connector-plugins/CountingSource/config/validate",
             JsonSerializer.Serialize(
                 new Dictionary<string, string>
@@ -154,10 +154,10 @@ public sealed class ExactlyOnceSourceTests(ExactWorker connect) : IClassFixture<
                     ["topic"] = "checked",
                     [name] = value,
                 }));
-        var errors = form.GetProperty("configs").EnumerateArray().Select(element => element.GetProperty("value"))
+        var errors = validation.GetProperty("configs").EnumerateArray().Select(element => element.GetProperty("value"))
             .Single(element => element.GetProperty("name").GetString() == name).GetProperty("errors");
         Assert.Contains(problem, Assert.Single(errors.EnumerateArray()).GetString(), StringComparison.Ordinal);
-        Assert.Equal(1, form.GetProperty("error_count").GetInt32());
+        Assert.Equal(1, validation.GetProperty("error_count").GetInt32());
     }
 
     private static IEnumerable<string?> Numbers(int first, int last) =>

@@ -8,15 +8,15 @@ using Milena.Testing;
 namespace Milena.Connect.Integration.Tests.Runtime.Transactions;
 
 /// <summary>
-/// A source's task is killed at each request that its transactions are made of, before the broker has it and after.
-/// Another one goes on each time.
+/// Kills a source task at each of its transactional requests, both before and after the broker receives the request.
+/// A new task takes over after each kill.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class TaskKillTests : IAsyncLifetime
 {
     private const string Connector = "numbers";
 
-    /// <summary>Two calls of the plug-in, and so two transactions.</summary>
+    /// <summary>Enough records for two polls, and therefore two transactions.</summary>
     private const int NumbersOfRun = 2 * CountingSource.AtOnce;
 
     /// <summary>More than the transactional requests of one run.</summary>
@@ -82,7 +82,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         await _broker.DisposeAsync();
     }
 
-    /// <summary>Gives the connector one task, which counts so far.</summary>
+    /// <summary>Configures the connector with one task that counts up to <paramref name="count"/>.</summary>
     private async Task DivideAsync(int count)
     {
         var settings = new Dictionary<string, string?>
@@ -101,7 +101,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         await Fence(_client).FenceAsync(Connector, always: false, CancellationToken.None);
     }
 
-    /// <returns>False where the task came to its end before.</returns>
+    /// <returns>False if the task finished before it reached the request at which it would be killed.</returns>
     private async Task<bool> RunUntilKilledAsync(int steps, bool arrives, int count)
     {
         var transport = new DyingTransport(steps, arrives);
@@ -112,7 +112,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         var hasDied = await Task.WhenAny(running, transport.Died) != running;
         if (hasDied)
         {
-            // The killed task gets no more responses, and its successor starts before it gives up.
+            // The killed task gets no more responses. Run its successor while it is still hanging.
             await RunAsync(_client, count);
             transport.Bury();
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -125,7 +125,7 @@ public sealed class TaskKillTests : IAsyncLifetime
             }
             catch (ClientException)
             {
-                // On a busy machine it may give up before it is killed, which is an end as well.
+                // On a busy machine, the task may time out before the kill. Count that as a kill too.
                 return true;
             }
         }
@@ -133,11 +133,11 @@ public sealed class TaskKillTests : IAsyncLifetime
         return hasDied;
     }
 
-    /// <summary>Runs the task until it knows that its last number has arrived.</summary>
+    /// <summary>Runs the task until the offset of its last number is stored.</summary>
     private async Task RunAsync(MilenaClient client, int count)
     {
         var config = _store.Connectors[Connector];
-        var parts = new WorkerDependencies(
+        var dependencies = new WorkerDependencies(
             client, new ConnectInTest.NoRegistry(), new PluginCatalog(typeof(TaskKillTests).Assembly), _store, _worker,
             settings => settings,
             (_, _, _, _) => { }, (_, _) => { }, NullLoggerFactory.Instance, TimeProvider.System)
@@ -146,7 +146,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         };
         using var stopping = new CancellationTokenSource();
         await using var task = TaskRunners.Create(
-            new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], parts) { Version = config.TasksVersion });
+            new TaskSetup(Connector, 0, config.Settings, config.Tasks[0], dependencies) { Version = config.TasksVersion });
         Assert.IsType<ExactlyOnceRunner>(task);
         var running = task.RunAsync(() => { }, stopping.Token);
         await Wait.WhenAsync(
@@ -159,7 +159,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         }
         catch (OperationCanceledException)
         {
-            // All was there already, and it was asked to end while it began.
+            // All records were already committed, so the task was cancelled while it was starting.
         }
     }
 

@@ -17,7 +17,10 @@ public sealed class EnvelopeTransformTests
         new Field("op", Schema.String));
     private static readonly Dictionary<string, object?> Nothing = [];
 
-    /// <summary>An inserted row, a deleted one, and the tombstone behind it.</summary>
+    /// <summary>
+    /// Transforms an insert, a delete and its tombstone. In the expected results, "nothing" is a dropped record and
+    /// "empty" is a record without a value.
+    /// </summary>
     [Theory]
     [InlineData("", "", "apple", "nothing", "empty")]
     [InlineData("delete.tombstone.handling.mode", "drop", "apple", "nothing", "nothing")]

@@ -5,14 +5,15 @@ using Milena.Connect.Runtime;
 namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 
 /// <summary>
-/// Holds transforms and predicates against the responses of Kafka's own, which <c>RecordTransforms.java</c> has
-/// recorded.
+/// Compares transforms and predicates with the results of Kafka's implementations, as recorded by
+/// <c>RecordTransforms.java</c>.
 /// </summary>
 public sealed class KafkaTransformTests
 {
     private static readonly PluginCatalog Catalog = new();
     private static readonly JsonNode Cases = JsonNode.Parse(File.ReadAllText(PathOf("cases.json")))!;
 
+    /// <summary>Pairs each record of each run in cases.json with its line in answers.jsonl, grouped by plug-in.</summary>
     private static readonly ILookup<string, (JsonNode Run, JsonObject Response)> Recorded = Cases["runs"]!.AsArray()
         .SelectMany(
             run => (run!["records"] is JsonValue group ? Cases[group.GetValue<string>()]! : run["records"]!).AsArray(),
@@ -39,22 +40,22 @@ public sealed class KafkaTransformTests
         var expected = recorded.DeepClone().AsObject();
         expected.Remove("record", out var name);
         var actual = Respond(run, Cases["values"]![name!.GetValue<string>()]!);
-        actual.Remove("message", out var own);
+        actual.Remove("message", out var errorMessage);
         if (expected["error"] is not null && (string?)actual["error"] == "config")
         {
-            // What Kafka's plug-in finds out with the first record may be found in its settings here.
+            // Milena may reject at configuration time what Kafka's plug-in rejects only on the first record.
             return null;
         }
 
         if (run["valuesOnly"] is not null)
         {
-            // Kafka leaves the name of a logical type on data that has it no more, and its converters then fail.
+            // Ignore the schemas: Kafka keeps a logical type name that no longer applies, which breaks its converters.
             expected["value"]?.AsObject().Remove("schema");
             actual["value"]?.AsObject().Remove("schema");
         }
 
         return JsonNode.DeepEquals(expected, actual) ? null
-            : $"{run["plugin"]} {run["config"]!.ToJsonString()} of '{name}'\n   Kafka: {expected.ToJsonString()}\n  Milena: {actual.ToJsonString()} {own}";
+            : $"{run["plugin"]} {run["config"]!.ToJsonString()} of '{name}'\n   Kafka: {expected.ToJsonString()}\n  Milena: {actual.ToJsonString()} {errorMessage}";
     }
 
     /// <returns>What has changed in the record, or the kind of error.</returns>

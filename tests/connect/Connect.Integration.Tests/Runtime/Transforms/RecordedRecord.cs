@@ -8,14 +8,14 @@ using Milena.Connect.Runtime;
 namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 
 /// <summary>
-/// Records as they stand in the recorded cases: each value with its type, as in <c>{"$int8": "5"}</c>.
-/// <c>RecordTransforms.java</c> writes and reads the same.
+/// Converts records to and from the JSON format of the recorded cases, in which each value carries its type, as in
+/// <c>{"$int8": "5"}</c>. <c>RecordTransforms.java</c> uses the same format.
 /// </summary>
 internal static class RecordedRecord
 {
     private static readonly ConnectJsonCodec Plain = new(isDecimalNumber: false, replaceNull: false);
 
-    /// <summary>The data are the key or the value; the other side has a text.</summary>
+    /// <summary>Builds a record with the data as its key for a $Key plug-in, or else as its value. The other part is "other".</summary>
     public static ConnectRecord Read(JsonNode run, JsonNode data)
     {
         var schema = data["schema"] is { } written ? JsonSchemas.Read(written.Deserialize<JsonElement>(), Plain) : null;
@@ -23,16 +23,16 @@ internal static class RecordedRecord
         var isKey = run["plugin"]!.GetValue<string>().EndsWith("$Key", StringComparison.Ordinal);
         var (keySchema, valueSchema) = isKey ? (schema, Schema.String) : (Schema.String, schema);
         object? key = isKey ? value : "other";
-        object? other = isKey ? "other" : value;
+        object? recordValue = isKey ? "other" : value;
         var milliseconds = run.AsObject().TryGetPropertyValue("timestamp", out var time)
             ? time?.GetValue<long>()
             : 1700000000123;
         DateTimeOffset? timestamp = milliseconds is { } known ? DateTimeOffset.FromUnixTimeMilliseconds(known) : null;
         var topic = run["topic"]?.GetValue<string>() ?? "orders";
         ConnectRecord record = run["source"] is null
-            ? new SinkRecord(new RecordOrigin(topic, 3, 42), keySchema, key, valueSchema, other, timestamp)
+            ? new SinkRecord(new RecordOrigin(topic, 3, 42), keySchema, key, valueSchema, recordValue, timestamp)
             : new SourceRecord(
-                new Dictionary<string, object?>(), new Dictionary<string, object?>(), topic, valueSchema, other,
+                new Dictionary<string, object?>(), new Dictionary<string, object?>(), topic, valueSchema, recordValue,
                 keySchema, key, null, timestamp);
         return record with
         {

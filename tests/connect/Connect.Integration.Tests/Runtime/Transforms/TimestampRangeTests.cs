@@ -5,7 +5,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.Transforms;
 
 public sealed class TimestampRangeTests
 {
-    /// <remarks>An int64 of nanoseconds ends in the year 2262. Java's converter stops there, too.</remarks>
+    /// <remarks>Nanoseconds overflow an int64 in the year 2262. Java's converter also saturates at that point.</remarks>
     [Theory]
     [InlineData("nanoseconds", long.MaxValue)]
     [InlineData("microseconds", 253402214400000000)]
