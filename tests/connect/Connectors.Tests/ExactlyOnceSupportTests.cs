@@ -4,7 +4,7 @@ using Milena.Connectors.Jdbc;
 
 namespace Milena.Connectors.Tests;
 
-/// <summary>What sources report where a user requires exactly-once delivery.</summary>
+/// <summary>Tests which source configurations report support for exactly-once delivery.</summary>
 public sealed class ExactlyOnceSupportTests
 {
     [Theory]

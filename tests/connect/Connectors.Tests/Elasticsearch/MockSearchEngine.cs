@@ -5,8 +5,7 @@ using Milena.Connectors.Tests.Http;
 namespace Milena.Connectors.Tests.Elasticsearch;
 
 /// <summary>
-/// Stands for Elasticsearch and OpenSearch: keeps documents with their versions, and serves each operation of a bulk
-/// request as they do.
+/// A mock of Elasticsearch and OpenSearch that stores versioned documents and handles bulk requests.
 /// </summary>
 internal sealed class MockSearchEngine : SearchEngine
 {
@@ -14,10 +13,10 @@ internal sealed class MockSearchEngine : SearchEngine
     private readonly Dictionary<string, JsonObject> _mappings = [];
     private readonly HashSet<string> _templates = [];
 
-    /// <summary>By index and id. A deleted one has no source, and its version stays.</summary>
+    /// <summary>Documents by index and id. A deleted document has a null source but keeps its version.</summary>
     private readonly Dictionary<(string Index, string Id), (long Version, JsonObject? Source)> _documents = [];
 
-    /// <summary>The statuses of the next operations, which are then not done.</summary>
+    /// <summary>Errors to return for the next bulk operations, instead of applying them.</summary>
     public ConcurrentQueue<(int Status, string Error)?> ItemFaults { get; } = [];
 
     public override void Create(string index, string mapping)
@@ -107,11 +106,11 @@ internal sealed class MockSearchEngine : SearchEngine
         var items = new JsonArray();
         while (lines.TryDequeue(out var line))
         {
-            var (action, about) = JsonNode.Parse(line)!.AsObject().Single();
+            var (action, metadata) = JsonNode.Parse(line)!.AsObject().Single();
             var source = action == "delete" ? null : JsonNode.Parse(lines.Dequeue())!.AsObject();
             var (status, error) = ItemFaults.TryDequeue(out var fault) && fault is { } known
                 ? known
-                : ApplyOperation(action, about!.AsObject(), source);
+                : ApplyOperation(action, metadata!.AsObject(), source);
             var result = new JsonObject { ["status"] = status };
             if (error is not null)
             {
@@ -132,10 +131,10 @@ internal sealed class MockSearchEngine : SearchEngine
     private (int Status, string? Error) ApplyOperation(string action, JsonObject metadata, JsonObject? source)
     {
         var key = ((string)metadata["_index"]!, (string?)metadata["_id"] ?? $"generated-{_documents.Count}");
-        var (version, present) = _documents.GetValueOrDefault(key, (-1, null));
+        var (version, existing) = _documents.GetValueOrDefault(key, (-1, null));
         if (action == "update")
         {
-            var merged = present?.DeepClone().AsObject() ?? [];
+            var merged = existing?.DeepClone().AsObject() ?? [];
             foreach (var (name, value) in source!["doc"]!.AsObject())
             {
                 merged[name] = value?.DeepClone();
@@ -144,23 +143,24 @@ internal sealed class MockSearchEngine : SearchEngine
             source = merged;
         }
 
+        // Tests trigger a mapping error by putting a string in the field "number".
         if (source?["number"]?.GetValueKind() == System.Text.Json.JsonValueKind.String)
         {
             return (400, "document_parsing_exception");
         }
 
-        var given = (long?)metadata["version"];
-        if (given is not null && (string?)metadata["version_type"] != "external")
+        var externalVersion = (long?)metadata["version"];
+        if (externalVersion is not null && (string?)metadata["version_type"] != "external")
         {
             return (400, "action_request_validation_exception");
         }
 
-        if (given <= version || (action == "create" && present is not null))
+        if (externalVersion <= version || (action == "create" && existing is not null))
         {
             return (409, "version_conflict_engine_exception");
         }
 
-        _documents[key] = (given ?? version + 1, source);
-        return source is null && present is null ? (404, null) : (200, null);
+        _documents[key] = (externalVersion ?? version + 1, source);
+        return source is null && existing is null ? (404, null) : (200, null);
     }
 }

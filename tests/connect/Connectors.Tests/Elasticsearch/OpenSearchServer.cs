@@ -21,7 +21,7 @@ public sealed class OpenSearchServer : IDisposable
         _server.Dispose();
     }
 
-    /// <summary>Deletes all that earlier tests have left.</summary>
+    /// <summary>Starts the server if necessary, and deletes all data left by earlier tests.</summary>
     internal SearchEngine CreateEngine()
     {
         Skip.If(Installation is null, ServerProcess.Missing("OpenSearch"));
@@ -36,7 +36,7 @@ public sealed class OpenSearchServer : IDisposable
         return new Engine(this);
     }
 
-    /// <summary>A request that must succeed.</summary>
+    /// <summary>Sends a request, asserts that it succeeds, and returns the response body.</summary>
     internal JsonNode Run(string method, string path, string body = "")
     {
         var response = Send(method, path, "application/json", Encoding.UTF8.GetBytes(body));
@@ -62,8 +62,7 @@ public sealed class OpenSearchServer : IDisposable
     }
 
     /// <summary>
-    /// The node's home is the temporary folder, because it writes there. Of the modules it has only that for the
-    /// network.
+    /// Starts OpenSearch with only its network module. Its home is a temporary folder, because it writes there.
     /// </summary>
     private void Start()
     {
@@ -92,7 +91,7 @@ public sealed class OpenSearchServer : IDisposable
         string[] asUser = [];
         if (Environment.IsPrivilegedProcess)
         {
-            // It refuses to run as root.
+            // OpenSearch refuses to run as root.
             PostgreSqlServer.Run("chown", "-R", "nobody", home);
             asUser = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"];
         }

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-/// <summary>The engine reads back what it has indexed, which may differ from the document's source.</summary>
+/// <summary>Checks the values that OpenSearch has indexed, which may differ from the document's source.</summary>
 public sealed partial class OpenSearchSinkTests
 {
     [SkippableTheory]
@@ -24,12 +24,12 @@ public sealed partial class OpenSearchSinkTests
                 .ConvertAll(type => type with { Values = [.. NearTheEpoch(type.Schema, seed), .. type.Values] });
             var samples = types.SelectMany(
                 (type, index) => type.Values.Select(value => (Name: $"f{index}", type.Schema, Value: value))).ToList();
-            // A field has one default.
+            // A field can have only one default, so keep one sample per field.
             samples = place == "a default" ? [.. samples.DistinctBy(sample => sample.Name)] : samples;
             var topic = $"t{seed}";
-            var first = Schema.OfStruct(
+            var initialSchema = Schema.OfStruct(
                 null, new Field("s", Schema.OfStruct(null, new Field("n", Schema.Int8)).Optional()));
-            var all = Schema.OfStruct(
+            var fullSchema = Schema.OfStruct(
                 null, [.. samples.DistinctBy(sample => sample.Name).Select(sample => new Field(sample.Name, place switch
                 {
                     "in a list" => Schema.OfArray(sample.Schema).Optional(),
@@ -41,12 +41,13 @@ public sealed partial class OpenSearchSinkTests
                 await StartAsync([.. Tolerant, ("write.method", place == "upsert" ? place : "insert")]);
             if (place is "added later" or "in a struct")
             {
-                await sink.PutAsync(new SinkRecord(new RecordOrigin(topic, 1, 0), null, -1, first, new Struct(first)));
+                // Create the mapping from a smaller schema first, so that the sink must add the fields later.
+                await sink.PutAsync(new SinkRecord(new RecordOrigin(topic, 1, 0), null, -1, initialSchema, new Struct(initialSchema)));
             }
 
             await sink.PutAsync([.. samples.Select((sample, offset) =>
             {
-                var value = new Struct(all)
+                var value = new Struct(fullSchema)
                 {
                     [sample.Name] = place switch
                     {
@@ -56,7 +57,7 @@ public sealed partial class OpenSearchSinkTests
                     },
                 };
                 value = place == "in a struct"
-                    ? new Struct(Schema.OfStruct(null, new Field("s", all))) { ["s"] = value }
+                    ? new Struct(Schema.OfStruct(null, new Field("s", fullSchema))) { ["s"] = value }
                     : value;
                 return new SinkRecord(new RecordOrigin(topic, 0, offset), null, offset, value.Schema, value);
             })]);
@@ -65,9 +66,9 @@ public sealed partial class OpenSearchSinkTests
             Assert.Null(sink.Reported[$"mapping of {topic}"]);
             var prefix = place == "in a struct" ? "s." : "";
             var suffix = place == "in a map" ? ".k.k" : "";
-            var indexed = samples.Select(sample => $"{prefix}{sample.Name}{suffix}");
+            var fieldPaths = samples.Select(sample => $"{prefix}{sample.Name}{suffix}");
             var faults = FindFaults(
-                topic, [.. samples.Zip(indexed, (sample, path) => (path, sample.Schema, sample.Value))], sink.Rejected);
+                topic, [.. samples.Zip(fieldPaths, (sample, path) => (path, sample.Schema, sample.Value))], sink.Rejected);
             Assert.True(faults.Count == 0, $"Seed {seed}:\n{string.Join('\n', faults.Take(20))}");
         }
     }
@@ -94,7 +95,10 @@ public sealed partial class OpenSearchSinkTests
         Assert.Empty(FindFaults("orders", samples, sink.Rejected));
     }
 
-    /// <summary>Milliseconds with each number of digits, on both sides of 1970. The first looks like a year.</summary>
+    /// <summary>
+    /// Generates times before and after 1970 whose epoch milliseconds have 1 to 13 digits. The first value could be
+    /// mistaken for a year.
+    /// </summary>
     private static IEnumerable<object> NearTheEpoch(Schema schema, int seed)
     {
         var random = new Random(seed);
@@ -113,7 +117,7 @@ public sealed partial class OpenSearchSinkTests
         };
     }
 
-    /// <param name="samples">Each is in the document whose id is its index.</param>
+    /// <param name="samples">The expected values. A sample's position in the list is its document id.</param>
     private List<string> FindFaults(
         string index,
         List<(string Path, Schema Schema, object Value)> samples,
@@ -126,7 +130,7 @@ public sealed partial class OpenSearchSinkTests
             var (path, schema) = field.Key;
             var isBytes = schema is { Name: null, Type: SchemaType.Bytes };
             var name = schema.Type == SchemaType.String ? $"{path}.keyword" : path;
-            // The values of a sort are the indexed numbers, without the format of a date between.
+            // Sort values expose the raw indexed numbers, without any date formatting.
             var query = isBytes ? $$"""{"fields": ["{{name}}"]}""" : $$"""{"_source": false, "sort": ["{{name}}"]}""";
             var hits = server.Run("GET", $"/{index}/_search?size=10000", query)["hits"]!["hits"]!.AsArray()
                 .ToDictionary(

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-/// <summary>Adds what only a real engine can judge.</summary>
+/// <summary>Runs the shared sink tests against a real OpenSearch server, and adds tests that a mock cannot cover.</summary>
 [Trait("Set", "Full")]
 public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
     : SearchSinkTests, IClassFixture<OpenSearchServer>
@@ -56,7 +56,7 @@ public sealed partial class OpenSearchSinkTests(OpenSearchServer server)
 
         Assert.Null(sink.Reported[$"mapping of {target}"]);
         Assert.Single(Engine.IdsOf(target));
-        // A time of day counts milliseconds, although 1999 looks like a year.
+        // The time of day 1999 ms (f11) must not be parsed as the year 1999.
         var found = server.Run(
             "GET", $"/{target}/_search", """{"docvalue_fields": ["f10", "f11", "f12"]}""")["hits"]!["hits"]![0]!["fields"]!;
         AssertJson(

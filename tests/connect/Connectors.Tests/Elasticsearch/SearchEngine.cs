@@ -5,7 +5,7 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-/// <summary>An engine behind an address of its own, which records requests and can make bulk requests fail.</summary>
+/// <summary>An HTTP endpoint in front of a real or mock search engine. It records requests and can fail bulk requests.</summary>
 internal abstract class SearchEngine : IAsyncDisposable
 {
     private TestService _service = null!;
@@ -17,7 +17,7 @@ internal abstract class SearchEngine : IAsyncDisposable
     public IEnumerable<TestRequest> Bulks => Requests.Where(IsBulk);
 
     /// <summary>
-    /// Each makes the response to one bulk request. Its argument does the operations, and gives the engine's response.
+    /// Each entry handles one bulk request. It can call its argument to run the operations and get the real response.
     /// </summary>
     public ConcurrentQueue<Func<Func<TestResponse>, TestResponse>> Faults { get; } = [];
 
@@ -34,7 +34,7 @@ internal abstract class SearchEngine : IAsyncDisposable
 
     public abstract string? SourceOf(string index, string id);
 
-    /// <summary>Sorted.</summary>
+    /// <summary>Returns the sorted ids of the documents in an index.</summary>
     public abstract string[] IdsOf(string index);
 
     public abstract JsonObject MappingOf(string index);

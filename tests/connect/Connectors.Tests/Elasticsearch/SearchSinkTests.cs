@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Elasticsearch;
 
-/// <summary>What holds both with the mock and with a real engine.</summary>
+/// <summary>Sink tests that run against both the mock and a real search engine.</summary>
 public abstract class SearchSinkTests : IAsyncLifetime
 {
     private SearchEngine? _engine;
@@ -69,9 +69,9 @@ public abstract class SearchSinkTests : IAsyncLifetime
         await using var sink = await StartAsync(("behavior.on.null.values", "delete"), ("topic.key.ignore", "log"));
         var first = Record("orders", 0, "a", ("n", 1L));
         var second = Record("orders", 1, "a", ("n", 2L));
-        var gone = new SinkRecord(new RecordOrigin("orders", 0, 3), null, "b", null, null);
+        var tombstone = new SinkRecord(new RecordOrigin("orders", 0, 3), null, "b", null, null);
         await sink.PutAsync(
-            first, second, Record("orders", 2, "b", ("n", 3L)), gone, Record("log", 4, null, ("n", 4L)));
+            first, second, Record("orders", 2, "b", ("n", 3L)), tombstone, Record("log", 4, null, ("n", 4L)));
         await sink.FlushAsync();
 
         await using var next = await StartAsync(("behavior.on.null.values", "delete"), ("topic.key.ignore", "log"));
@@ -112,7 +112,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
     public async Task A_request_that_fails_for_the_moment_is_repeated()
     {
         Engine.Faults.Enqueue(_ => new TestResponse("busy", 503));
-        // The engine has the records, and the connector does not hear of it.
+        // The engine applies the second attempt, but its response is lost.
         Engine.Faults.Enqueue(work =>
         {
             work();
@@ -224,7 +224,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
         Assert.Equal(10, Engine.IdsOf("orders").Length);
         Assert.Equal([1, 3, 3, 3], Engine.Bulks.Select(request => request.Body.Split('\n').Length / 2).Order());
 
-        // Larger ones than the server takes are divided.
+        // A request that the server rejects as too large (413) is split.
         Engine.Faults.Enqueue(_ => new TestResponse("", 413));
         await using var large = await StartAsync(("key.ignore", "true"));
         await large.PutAsync(
@@ -275,14 +275,14 @@ public abstract class SearchSinkTests : IAsyncLifetime
             ("external.version.header", "v"),
             ("drop.invalid.message", "true"),
             ("errors.log.enable", "true"));
-        SinkRecord Version(long offset, object version) =>
+        SinkRecord VersionedRecord(long offset, object version) =>
             Record("orders", offset, "a", ("n", offset)) with { Headers = [new Header("v", null, version)] };
         Assert.Contains(
             "has no 'shop'",
-            (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(Version(0, 9L)))).Message,
+            (await Assert.ThrowsAsync<ConnectException>(() => sink.PutAsync(VersionedRecord(0, 9L)))).Message,
             StringComparison.Ordinal);
         Engine.Create("shop", "{}");
-        await sink.PutAsync(Version(0, 9L), Version(1, "8"), Version(2, "new"), Record("orders", 3, "a", ("n", 3L)));
+        await sink.PutAsync(VersionedRecord(0, 9L), VersionedRecord(1, "8"), VersionedRecord(2, "new"), Record("orders", 3, "a", ("n", 3L)));
         await sink.FlushAsync();
 
         Assert.Equal("""{"n":0}""", Engine.SourceOf("shop", "a"));
@@ -344,9 +344,9 @@ public abstract class SearchSinkTests : IAsyncLifetime
     [SkippableFact]
     public async Task A_proxy_is_asked_in_place_of_the_server()
     {
-        var away = $"http://127.0.0.1:{FreePorts.One()}";
+        var unreachableUrl = $"http://127.0.0.1:{FreePorts.One()}";
         await using var sink = await StartAsync(
-            ("connection.url", away),
+            ("connection.url", unreachableUrl),
             ("proxy.host", "127.0.0.1"),
             ("proxy.port", $"{Engine.Address.Port}"),
             ("proxy.username", "me"),
@@ -373,7 +373,7 @@ public abstract class SearchSinkTests : IAsyncLifetime
 
     private protected Task<RunningSink> StartAsync(params (string Name, string Value)[] settings)
     {
-        (string Name, string Value)[] usual =
+        (string Name, string Value)[] defaults =
         [
             ("connection.url", $"{Engine.Address}"),
             ("retry.backoff.ms", "1"),
@@ -382,6 +382,6 @@ public abstract class SearchSinkTests : IAsyncLifetime
         ];
         return RunningSink.StartAsync(
             new ElasticsearchSinkConnector(),
-            [.. usual.ExceptBy(settings.Select(setting => setting.Name), entry => entry.Name), .. settings]);
+            [.. defaults.ExceptBy(settings.Select(setting => setting.Name), entry => entry.Name), .. settings]);
     }
 }

@@ -5,11 +5,12 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Failover;
 
 /// <summary>
-/// The partition <c>orders-0</c> through several fail-overs. It runs tasks of a sink as a worker does.
+/// Simulates the partition <c>orders-0</c> through several failovers, and runs sink tasks on it as a worker would.
+/// Each failover forks the log: the newest records are lost, and new records reuse their offsets.
 /// </summary>
 /// <remarks>
-/// Each record has an id of its own. All have the same timestamp, and keys repeat, so that only offsets tell them
-/// apart.
+/// Each record's value has a unique id for the test to check. Timestamps are equal and keys repeat, so a sink can
+/// distinguish records only by offset.
 /// </remarks>
 internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Name, string Value)> settings)
     : ISinkTaskContext
@@ -22,7 +23,7 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
     private PartitionHistory _history = PartitionHistory.Unforked;
     private long? _sought;
 
-    /// <summary>How many records all clusters have had. Their ids count from 0.</summary>
+    /// <summary>The number of records ever appended, including lost ones. Ids start at 0.</summary>
     public int Written { get; private set; }
 
     public string ConnectorName => "shop";
@@ -35,7 +36,7 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
         Written += count;
     }
 
-    /// <summary>Loses the records from an offset on.</summary>
+    /// <summary>Discards the records from <paramref name="start"/> on, and adds the fork to the history.</summary>
     public void Fork(int start)
     {
         _ids.RemoveRange(start, _ids.Count - start);
@@ -43,10 +44,10 @@ internal sealed class ForkedLog(SinkConnector connector, IEnumerable<(string Nam
             [.. _history.Forks, new PartitionFork(start, (1_800_000_000L + _history.Forks.Count) * 100_000_000)]);
     }
 
-    /// <summary>Moves to a cluster that has the same records, and does not know the forks.</summary>
+    /// <summary>Simulates moving to a cluster that has the same records but no fork history.</summary>
     public void ForgetForks() => _history = PartitionHistory.Unforked;
 
-    /// <summary>Runs a new task from the committed offset, or from the one that it seeks, to the end.</summary>
+    /// <summary>Runs a new task to the end of the log. It starts at the committed offset, unless it seeks.</summary>
     public async Task RunTaskAsync(int committed)
     {
         var config = connector.Config.Parse(

@@ -5,7 +5,8 @@ namespace Milena.Connectors.Tests.Failover;
 public sealed class PartitionHistoryTests
 {
     /// <summary>
-    /// Offsets exceed the distance between two shifts here. A later fork may start before an earlier one.
+    /// Each fork adds a shift to the offsets that a sink sees. The shifts here are only 15 apart, which is less than
+    /// the range of offsets, and a later fork may start before an earlier one.
     /// </summary>
     [Fact]
     public void A_sink_offset_leads_to_the_first_record_that_is_not_before_it()
@@ -15,11 +16,11 @@ public sealed class PartitionHistoryTests
         {
             var history = new PartitionHistory(
                 Enumerable.Range(1, random.Next(5)).Select(index => new PartitionFork(random.Next(40), index * 15)));
-            var seen = Enumerable.Range(0, 100).Select(offset => history.ToSinkOffset(offset)).ToList();
+            var sinkOffsets = Enumerable.Range(0, 100).Select(offset => history.ToSinkOffset(offset)).ToList();
 
-            Assert.Equal(seen.Distinct().Order(), seen);
+            Assert.Equal(sinkOffsets.Distinct().Order(), sinkOffsets);
             Assert.Equal(
-                Enumerable.Range(0, 100).Select(stored => (long)seen.FindIndex(offset => offset >= stored)),
+                Enumerable.Range(0, 100).Select(stored => (long)sinkOffsets.FindIndex(offset => offset >= stored)),
                 Enumerable.Range(0, 100).Select(stored => history.ToLogOffset(stored)));
         }
     }

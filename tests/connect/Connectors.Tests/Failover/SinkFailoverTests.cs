@@ -14,7 +14,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Failover;
 
-/// <summary>Sinks that keep offsets outside the cluster, and were ahead of the mirror at each forced switch.</summary>
+/// <summary>
+/// Tests sinks that store offsets in their target system. At each forced cutover, the sink has already written records
+/// that the mirror never received, and new records reuse their offsets (a fork).
+/// </summary>
 [Collection(TestStores.Name)]
 [Trait("Set", "Full")]
 public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSearch)
@@ -40,6 +43,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-failover-").FullName;
     private readonly List<IAsyncDisposable> _servers = [];
 
+    /// <summary>The delivery guarantee of a sink.</summary>
     private enum Promise
     {
         ExactlyOnce,
@@ -63,7 +67,8 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
         for (var failover = 0; failover < 2; failover++)
         {
-            // The mirror ends inside an object, or on even seeds at any offset. The offset that it has copied is older.
+            // On odd seeds, the mirror's log ends within a flushed batch; on even seeds, at any offset. The mirrored
+            // consumer offset is at or before that end.
             var committed = start + (FlushSize * random.Next(2));
             start = committed + (seed % 2 == 0 ? random.Next(2 * FlushSize) : FlushSize + random.Next(1, FlushSize));
             log.Fork(start);
@@ -78,7 +83,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             await log.RunTaskAsync(committed);
             if (target.Promise == Promise.AtLeastOnce)
             {
-                // These objects do not end at the fork, so the last one is complete only for a task that starts there.
+                // Time-rotated objects are not closed at a fork, so only a task that starts there completes the last one.
                 await log.RunTaskAsync(start);
             }
         }
@@ -185,7 +190,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             hasKeys ? Promise.NewestOfEachKey : Promise.ExactlyOnce);
     }
 
-    /// <remarks>Debian's server has no tokens, so a mock stands for newer ones.</remarks>
+    /// <remarks>Debian's ClickHouse version has no deduplication tokens, so a mock simulates a newer server.</remarks>
     private async Task<Target> CreateClickHouseTargetAsync()
     {
         var ids = new ConcurrentDictionary<string, int>();
@@ -211,7 +216,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             () => Task.FromResult<IEnumerable<int>>(ids.Values));
     }
 
-    /// <param name="keyOf">What the service recognizes a repeated request by.</param>
+    /// <param name="keyOf">Extracts the key by which the service deduplicates requests.</param>
     private async Task<Target> CreateHttpTargetAsync(Func<TestRequest, string> keyOf)
     {
         var service = await TestService.StartAsync(_ => new TestResponse(""));
@@ -222,7 +227,7 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
             () => Task.FromResult(service.Requests.DistinctBy(keyOf).Select(request => ParseId(request.Body))));
     }
 
-    /// <param name="ReadIdsAsync">The ids that the server has, each as often as it has it.</param>
+    /// <param name="ReadIdsAsync">Reads the record ids stored in the target, including duplicates.</param>
     private sealed record Target(
         SinkConnector Connector,
         (string, string)[] Settings,

@@ -4,13 +4,16 @@ using Milena.Connectors.Files;
 namespace Milena.Connectors.Tests.Files;
 
 /// <summary>
-/// The likelier reading is taken and reported. A file whose data would be shifted or lost is refused.
+/// For an ambiguous file, the connector picks the most likely interpretation and reports it in a status notice. It
+/// rejects a file if data would be lost or end up in the wrong column.
 /// </summary>
 /// <remarks>
-/// Records are written one behind the other with bars between them. An empty notice means that there must be none.
+/// In the test data, '|' separates the expected records, and '*' separates the fragments that the notice must contain.
+/// No records means that the file must be rejected. An empty notice means that there must be no notice.
 /// </remarks>
 public class AmbiguousFileTests
 {
+    // These fragments are inserted between the quotes of a field's "type" member.
     private const string Date = "INT32\", \"name\": \"org.apache.kafka.connect.data.Date";
     private const string Decimal =
         "BYTES\", \"parameters\": {\"scale\": \"3\"}, \"name\": \"org.apache.kafka.connect.data.Decimal";
@@ -113,7 +116,7 @@ public class AmbiguousFileTests
     public Task A_field_that_no_json_object_has_is_named(string text, string records, string notice) =>
         CheckAsync(OfJson(SchemaOf(("id", "INT64"), ("unit_price", "FLOAT64"))), text, records, notice);
 
-    /// <remarks>The expected records are those of the version whose offsets name no rules.</remarks>
+    /// <remarks>An offset without a "rules" entry comes from an older version, whose parsing rules must still apply.</remarks>
     [Theory]
     [InlineData("product,36,38,40\nHat,5,0,7\nCap,1,1,2\n",
         "column01=Hat column02=5 column03=0 column04=7|column01=Cap column02=1 column03=1 column04=2")]
@@ -270,7 +273,7 @@ public class AmbiguousFileTests
         return ("value.schema", $$"""{"type": "STRUCT", "fieldSchemas": { {{string.Join(", ", written)}} } }""");
     }
 
-    /// <param name="notice">Parts of the notice, with stars between them.</param>
+    /// <param name="notice">Fragments that the notice must contain, separated by '*'.</param>
     private static async Task CheckAsync(FolderSource folder, string text, string records, string notice)
     {
         await using var source = await folder.StartAsync();

@@ -83,7 +83,7 @@ public class AvroFileTests
     {
         await using var source = await FolderSource.Of<SpoolDirAvroSourceConnector>().StartAsync();
         var file = CreateAvroFile(Codec.Type.Null);
-        // The marker that ends the file also stands before the first block.
+        // The 16-byte sync marker at the end of the file also precedes the first block, which starts with its count.
         file[file.AsSpan().IndexOf(file.AsSpan(^16)) + 16] = 0;
         source.Write("a.avro", file);
         source.Write("b.avro", CreateAvroFile(Codec.Type.Null));

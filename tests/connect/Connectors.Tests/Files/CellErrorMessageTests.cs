@@ -3,7 +3,7 @@ using Milena.Connectors.Files;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>A message about a cell names one cause, and a fix that works.</summary>
+/// <summary>Tests that a message about a cell gives a single cause and a working fix.</summary>
 public sealed class CellErrorMessageTests
 {
     private const string Float32 = """{"type": "FLOAT32"}""";

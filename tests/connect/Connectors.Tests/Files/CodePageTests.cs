@@ -6,6 +6,7 @@ namespace Milena.Connectors.Tests.Files;
 
 public sealed class CodePageTests
 {
+    /// <summary>A UTF-8 file with one Latin-1 byte (0xE4, 'ä') in line 4.</summary>
     private static readonly byte[] Mixed = [.. "id,name\n1,Müller\n2,Köln\n3,B"u8, 0xE4, .. "r\n"u8];
 
     [Fact]

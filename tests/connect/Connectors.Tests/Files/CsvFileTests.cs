@@ -79,7 +79,7 @@ public class CsvFileTests
         Assert.Equal(["n=974760673 m=1234567"], Rows.Of(await source.ReadAsync(1)));
     }
 
-    /// <remarks>Each in the style of a program or an office that writes such files.</remarks>
+    /// <remarks>Each case imitates the exports of the program or organization in its first argument.</remarks>
     [Theory]
     [InlineData(
         "a German bank",

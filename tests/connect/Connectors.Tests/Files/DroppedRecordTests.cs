@@ -34,11 +34,11 @@ public class DroppedRecordTests
                 _ => FolderSource.Of<SpoolDirElfSourceConnector>(settings[..^1]),
             }).StartAsync();
             var text = head;
-            var bad = new List<string>();
+            var expectedDropPositions = new List<string>();
             var lines = head.Count('\n');
             for (var round = 0; round < 3; round++)
             {
-                // Only a good record stores an offset, so each part has one.
+                // Only a valid record advances the stored offset, so each appended chunk has at least one.
                 bool[] areGood = [true, .. random.GetItems([true, false], 6)];
                 random.Shuffle(areGood);
                 foreach (var isGood in areGood)
@@ -47,7 +47,7 @@ public class DroppedRecordTests
                     lines++;
                     if (!isGood)
                     {
-                        bad.Add($"{name}, line {lines}");
+                        expectedDropPositions.Add($"{name}, line {lines}");
                     }
                 }
 
@@ -61,7 +61,7 @@ public class DroppedRecordTests
                 }
             }
 
-            Assert.Equal(bad, source.Dropped.Select(drop => drop.Position));
+            Assert.Equal(expectedDropPositions, source.Dropped.Select(drop => drop.Position));
             Assert.All(source.Dropped, drop => Assert.Contains(field, drop.Cause, StringComparison.Ordinal));
         }
     }

@@ -33,7 +33,7 @@ public sealed class FileSourceTests : IDisposable
         Assert.Equal(
             expected.Order(StringComparer.Ordinal), text.TrimEnd('\n').Split('\n').Order(StringComparer.Ordinal));
 
-        // So long that a batch is larger than any buffer.
+        // Lines are padded so that a batch is larger than any buffer.
         static string LineOf(int task, int number) => $"{task}-{number}-{new string('x', 1000)}";
     }
 
@@ -95,7 +95,7 @@ public sealed class FileSourceTests : IDisposable
             await FolderSource.Of<FileStreamSourceConnector>(("file", File), ("topic", "lines")).StartAsync();
         Assert.Equal(["a", "b", "c"], Rows.Of(await source.PollAsync()));
 
-        // As logrotate does with copytruncate.
+        // Truncate the file in place, as logrotate's copytruncate option does.
         await System.IO.File.WriteAllTextAsync(File, "d\n");
 
         var failure = await Assert.ThrowsAsync<ConnectException>(source.PollAsync);

@@ -172,7 +172,7 @@ public class FolderChangeTests
             File.CreateSymbolicLink(Path.Combine(source.Input, "nowhere.csv"), Path.Combine(source.Input, "nothing"));
         }
 
-        // At midnight, not all would have one day.
+        // Use a fixed date. Otherwise files written around midnight could be moved to different date folders.
         var day = new DateTime(2026, 1, 2, 12, 0, 0, DateTimeKind.Utc);
         source.Write("a.csv", "id\n1\n");
         source.Write("b.csv.PROCESSING", "id\n2\n");

@@ -5,7 +5,7 @@ namespace Milena.Connectors.Tests.Files;
 
 public class FolderSettingsTests
 {
-    /// <remarks>As the documentation of the connector that people know has it.</remarks>
+    /// <remarks>The schemas use the format documented for the Java SpoolDir connector.</remarks>
     [Fact]
     public async Task Schemas_of_existing_configurations_are_understood()
     {

@@ -8,7 +8,7 @@ using Milena.Connectors.Files;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>Runs a connector on a folder of its own as a worker does, and keeps its offsets over restarts.</summary>
+/// <summary>Runs a source connector on a temporary folder as a worker would, keeping its offsets across restarts.</summary>
 internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsyncDisposable
 {
     private readonly Func<SourceConnector> _create;
@@ -27,7 +27,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
 
     public string Input { get; } = Directory.CreateTempSubdirectory("milena-files-").FullName;
 
-    /// <summary>A change takes effect at the next start.</summary>
+    /// <summary>The clock for the tasks. A change takes effect at the next start.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     public string ConnectorName => "shop";
@@ -36,6 +36,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
 
     public ConcurrentQueue<(string Position, string Cause, long Count)> Dropped { get; } = [];
 
+    /// <summary>The current status notices, by subject. The subject is usually a file name.</summary>
     public ConcurrentDictionary<string, string> Reported { get; } = [];
 
     public Dictionary<string, IReadOnlyDictionary<string, object?>> Offsets { get; } = [];
@@ -46,7 +47,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
     public static FolderSource OfCsv(params (string Name, string Value)[] settings) =>
         Of<SpoolDirCsvSourceConnector>(settings);
 
-    /// <summary>Writes a file, and dates it one minute back.</summary>
+    /// <summary>Writes a file, and sets its modification time to one minute ago.</summary>
     public string Write(string name, string text, Encoding? encoding = null) =>
         Write(name, [.. encoding?.GetPreamble() ?? [], .. (encoding ?? new UTF8Encoding(false)).GetBytes(text)]);
 
@@ -106,7 +107,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         await StartAsync();
     }
 
-    /// <summary>Reads until there are so many records, and nothing more comes.</summary>
+    /// <summary>Reads <paramref name="count"/> records, and asserts that no more follow.</summary>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count)
     {
         var records = await PollLoop.RunAsync(PollAsync, records => records.Count >= count, () => Reported.Values);

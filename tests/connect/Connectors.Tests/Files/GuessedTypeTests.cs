@@ -7,7 +7,10 @@ using static Milena.Connectors.Tests.Files.RandomTable;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>A column with a guessed type gives its texts back through one format, or a notice names it.</summary>
+/// <summary>
+/// Type inference must not lose information silently: either a single format reproduces a column's original cells from
+/// the parsed values, or a notice mentions the column.
+/// </summary>
 public class GuessedTypeTests
 {
     private const int Columns = 8;
@@ -63,6 +66,7 @@ public class GuessedTypeTests
             }
         }
 
+        // The check is meaningful only if enough columns get a non-string type without a notice.
         Assert.InRange(typed, reported, int.MaxValue);
     }
 
@@ -94,6 +98,7 @@ public class GuessedTypeTests
         await using var source = await FolderSource.OfCsv(("batch.size", "1")).StartAsync();
         source.Write("a.csv", "id,clone\n1,2310009E13\n2,2610028E06\n");
         var first = Assert.Single(await source.PollAsync());
+        // Version 2 of the parsing rules read codes such as 2310009E13 as numbers.
         source.SetOffset(first.SourcePartition, new Dictionary<string, object?>(first.SourceOffset) { ["rules"] = 2L });
 
         await source.RestartAsync();
@@ -141,14 +146,16 @@ public class GuessedTypeTests
         return ([.. records.Select(record => (Struct)record.Value!)], source.Reported.GetValueOrDefault("a.csv", ""));
     }
 
-    /// <summary>Few values in one format or in two, so that cells often differ only in how they are written.</summary>
+    /// <summary>Draws from a few values in one or two formats, so that cells often differ only in their formatting.</summary>
     private static string[] GenerateColumn(Random random, int count)
     {
         var kind = random.Next(7);
         var writers = new[] { CreateCellGenerator(random, kind), CreateCellGenerator(random, kind) };
+        // About one cell in four uses the second format.
         return [.. Enumerable.Range(0, count).Select(_ => writers[random.Next(4) / 3]())];
     }
 
+    /// <param name="kind">0 to 2: numbers; 3: numbers that may have exponents; 4: dates; 5: booleans; 6: edge cases.</param>
     private static Func<string> CreateCellGenerator(Random random, int kind)
     {
         var format = Pick(
@@ -183,35 +190,35 @@ public class GuessedTypeTests
             string => cells.SequenceEqual(values),
             bool => cells.Distinct().Count() == values.Distinct().Count(),
             DateOnly => DateFormats.Any(
-                format => Writes(value => ((DateOnly)value).ToDateTime(default).ToString(format, Plain))),
-            // A timestamp in a topic has milliseconds.
-            DateTime => DateFormats.Any(format => Enumerable.Range(0, 2).Any(hours => Writes(value => DateTimeOffset
+                format => MatchesCells(value => ((DateOnly)value).ToDateTime(default).ToString(format, Plain))),
+            // Timestamps in a topic have only millisecond precision.
+            DateTime => DateFormats.Any(format => Enumerable.Range(0, 2).Any(hours => MatchesCells(value => DateTimeOffset
                 .FromUnixTimeMilliseconds(((WideTime)(DateTime)value).Milliseconds)
                 .ToOffset(TimeSpan.FromHours(hours))
                 .ToString(format, Plain)))),
-            _ => NumberFormats.Any(format => Writes(value => Write(value, format))) || WritesWithExponents(),
+            _ => NumberFormats.Any(format => MatchesCells(value => FormatNumber(value, format))) || MatchesCellsWithExponents(),
         };
 
-        bool Writes(Func<object, string> write) => cells.SequenceEqual(values.Select(value => write(value!)));
+        bool MatchesCells(Func<object, string> write) => cells.SequenceEqual(values.Select(value => write(value!)));
 
-        // The column's own minus sign is part of its format, and so is a zero for which a format writes nothing.
-        string Write(object value, string format) =>
+        // Use the same minus character as the column, and write "0" where the format would give an empty string.
+        string FormatNumber(object value, string format) =>
             Regex.Replace(((IFormattable)value).ToString(format, Plain), "^$", "0")
                 .Replace('-', string.Concat(cells).Contains('\u2212') ? '\u2212' : '-');
 
-        // One format for the numbers in a range, and another with exponents for those outside of it.
-        bool WritesWithExponents()
+        // Also accept a plain format for numbers within some range, combined with an exponent format outside it.
+        bool MatchesCellsWithExponents()
         {
             var parts = cells.Zip(values)
                 .ToLookup(pair => pair.First.ContainsAny('e', 'E'), pair => (Cell: pair.First, Value: pair.Second!));
-            var plain = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Plain)))
+            var plainMagnitudes = parts[false].Select(pair => Math.Abs(Convert.ToDouble(pair.Value, Plain)))
                 .Where(size => size > 0)
                 .ToList();
             return parts[true].Any()
-                && NumberFormats.Any(format => parts[false].All(pair => Write(pair.Value, format) == pair.Cell))
-                && ExponentFormats.Any(format => parts[true].All(pair => Write(pair.Value, format) == pair.Cell))
+                && NumberFormats.Any(format => parts[false].All(pair => FormatNumber(pair.Value, format) == pair.Cell))
+                && ExponentFormats.Any(format => parts[true].All(pair => FormatNumber(pair.Value, format) == pair.Cell))
                 && parts[true].Select(pair => Math.Abs((double)pair.Value))
-                    .All(size => plain.TrueForAll(other => other < size) || plain.TrueForAll(other => other > size));
+                    .All(size => plainMagnitudes.TrueForAll(other => other < size) || plainMagnitudes.TrueForAll(other => other > size));
         }
     }
 }

@@ -1,5 +1,6 @@
 namespace Milena.Connectors.Tests.Files;
 
+/// <summary>Tests configurations in which the finished or error folder is the input folder itself.</summary>
 public sealed class InputFolderTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("milena-same-").FullName;

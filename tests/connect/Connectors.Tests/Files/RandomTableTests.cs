@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Milena.Connectors.Tests.Files;
 
 /// <summary>
-/// A table is saved and read back. The result is the same table, or a notice that is about the difference.
+/// Saves random tables as CSV and reads them back. Any difference from the original must be explained by a notice.
 /// </summary>
 public class RandomTableTests(ITestOutputHelper output)
 {
@@ -88,8 +88,8 @@ public class RandomTableTests(ITestOutputHelper output)
         RandomTable Table, SavedTable Saved, bool HasSchema, List<Struct> Records, string Notice, bool IsRejected)
     {
         /// <summary>
-        /// Even a program's file is ambiguous if it has sizes as names, only texts of which one repeats the header, or
-        /// only decimals that look like thousands.
+        /// Whether the file is ambiguous even as standard CSV: its column names are numeric sizes such as 36, or all
+        /// cells are text and one repeats the header, or all decimal points could be thousands separators.
         /// </summary>
         public bool HasTwoReadings => HasSizesAsNames || HasOnlyTextsAndRepeatsHeader || HasOnlyDecimalsLikeThousands;
 
@@ -115,10 +115,10 @@ public class RandomTableTests(ITestOutputHelper output)
 
             if (IsRejected)
             {
-                var hasOtherCells = Saved.HasPlaceholder
+                var hasNonDataCells = Saved.HasPlaceholder
                     || (Saved.UnitsLine ?? Saved.TotalsLine ?? Saved.FooterLine) is not null;
                 var isUnclear = NoticeContains("day and month are unclear") || NoticeContains("csv.decimal.char about");
-                var hasCause = Saved.IsBroken || (HasSchema && (hasOtherCells || isUnclear));
+                var hasCause = Saved.IsBroken || (HasSchema && (hasNonDataCells || isUnclear));
                 return hasCause && NoticeContains(", line ") ? null : "refused without a cause";
             }
 
@@ -130,8 +130,8 @@ public class RandomTableTests(ITestOutputHelper output)
             }
 
             var names = Table.Columns.Select(GetExpectedName);
-            var first = Saved.UnitsLine is null ? 0 : 1;
-            var footers = Records.Count - first - Table.Rows.Count - (Saved.TotalsLine is null ? 0 : 1);
+            var firstDataRow = Saved.UnitsLine is null ? 0 : 1;
+            var footers = Records.Count - firstDataRow - Table.Rows.Count - (Saved.TotalsLine is null ? 0 : 1);
             var hasFooter = Saved.FooterLine is not null
                 && Records is [.., var last]
                 && Rows.Of(last).Contains("Source", StringComparison.Ordinal);
@@ -149,7 +149,7 @@ public class RandomTableTests(ITestOutputHelper output)
             }
 
             return names.SelectMany(
-                (name, i) => Table.Rows.Select((row, at) => Compare(name, row[i], Records[first + at][name])))
+                (name, i) => Table.Rows.Select((row, at) => Compare(name, row[i], Records[firstDataRow + at][name])))
                 .FirstOrDefault(difference => difference is not null);
         }
 
@@ -163,18 +163,18 @@ public class RandomTableTests(ITestOutputHelper output)
             return Saved.HasHeader ? column.Name : $"column{index + 1:00}";
         }
 
-        private string? Compare(string column, object? meant, object? read)
+        private string? Compare(string column, object? expected, object? actual)
         {
-            var isSame = (meant, read) switch
+            var isSame = (expected, actual) switch
             {
                 (decimal number, double other) => (double)number == other,
                 (long number, double other) => number == other,
                 (null, "") => true,
-                _ => Equals(meant, read),
+                _ => Equals(expected, actual),
             };
             return isSame || NoticeContains($"'{column}'")
                 ? null
-                : $"'{column}' has {Rows.Of(read)} ({read?.GetType().Name}) for {Rows.Of(meant)}";
+                : $"'{column}' has {Rows.Of(actual)} ({actual?.GetType().Name}) for {Rows.Of(expected)}";
         }
 
         private bool NoticeContains(string words) => Notice.Contains(words, StringComparison.Ordinal);

@@ -3,10 +3,10 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>Records as short texts.</summary>
+/// <summary>Formats records as short strings for assertions.</summary>
 internal static class Rows
 {
-    /// <summary>Such as <c>id=1 name=Åse</c>; fields without a value are left out.</summary>
+    /// <summary>Formats a value, for example as <c>id=1 name=Åse</c>. Null fields are omitted.</summary>
     public static string Of(object? value) => value switch
     {
         Struct fields => string.Join(

@@ -19,7 +19,7 @@ public class SampleDataTests
         await using var other = await FolderSource.Of<DatagenConnector>(settings).StartAsync();
 
         var records = await source.PollAsync();
-        var again = await other.PollAsync();
+        var sameSeedRecords = await other.PollAsync();
         await source.RestartAsync();
         var rest = await source.PollAsync();
 
@@ -29,10 +29,10 @@ public class SampleDataTests
             ((Struct)record.Value!).Validate();
             DataValues.Check(record.KeySchema!, record.Key);
         });
-        // Those with the time of now differ in it.
+        // These two quickstarts include the current time, so their records differ between runs.
         if (kind is not ("clickstream" or "sensors"))
         {
-            Assert.Equal(records[^1].Value, again[^1].Value);
+            Assert.Equal(records[^1].Value, sameSeedRecords[^1].Value);
         }
     }
 

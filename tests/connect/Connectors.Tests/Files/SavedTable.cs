@@ -4,7 +4,7 @@ using static Milena.Connectors.Tests.Files.RandomTable;
 
 namespace Milena.Connectors.Tests.Files;
 
-/// <summary>A table in a file, as a random person saves it.</summary>
+/// <summary>Formats a table as CSV with random conventions and quirks, as found in files saved by people.</summary>
 internal sealed class SavedTable
 {
     private readonly StringBuilder _text = new();
@@ -64,13 +64,13 @@ internal sealed class SavedTable
             UnitsLine = WriteRow(table.Columns.Select((column, i) => i > 0 && column.IsNumber ? "kg" : ""));
         }
 
-        var gap = OneIn(8) ? (Row: random.Next(table.Rows.Count), Column: random.Next(1, width)) : (Row: -1, Column: 0);
+        var placeholderAt = OneIn(8) ? (Row: random.Next(table.Rows.Count), Column: random.Next(1, width)) : (Row: -1, Column: 0);
         for (var row = 0; row < table.Rows.Count; row++)
         {
             var cells = table.Rows[row].Select(FormatCell).ToArray();
-            if (row == gap.Row && table.Columns[gap.Column].Type != typeof(string))
+            if (row == placeholderAt.Row && table.Columns[placeholderAt.Column].Type != typeof(string))
             {
-                cells[gap.Column] = Pick(random, "-", "#DIV/0!", "?", "#VALUE!");
+                cells[placeholderAt.Column] = Pick(random, "-", "#DIV/0!", "?", "#VALUE!");
                 HasPlaceholder = true;
             }
 
@@ -103,10 +103,10 @@ internal sealed class SavedTable
 
     public bool HasHeader { get; } = true;
 
-    /// <summary>Whether a cell of numbers, dates or booleans has something else, such as a dash.</summary>
+    /// <summary>Whether a number, date or boolean column contains a placeholder, such as a dash.</summary>
     public bool HasPlaceholder { get; }
 
-    /// <summary>Whether a cell has the separator in it and no quotes around it.</summary>
+    /// <summary>Whether an unquoted cell contains the separator.</summary>
     public bool IsBroken { get; private set; }
 
     /// <summary>

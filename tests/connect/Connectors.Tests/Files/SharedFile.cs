@@ -1,8 +1,8 @@
 namespace Milena.Connectors.Tests.Files;
 
 /// <summary>
-/// Uses a file that a running sink has open. On Windows, the methods of <see cref="File"/> refuse a file that has a
-/// writer.
+/// Reads and writes a file that a running sink has open. On Windows, the convenience methods of <see cref="File"/>
+/// fail while another handle has the file open for writing.
 /// </summary>
 internal static class SharedFile
 {

@@ -95,7 +95,7 @@ public class HttpFailureTests
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        // The wait for the first byte is the sum of the two.
+        // The timeout for the first byte is the connection timeout plus the read timeout.
         await using var source = await SourceOf(
             new Uri($"http://{listener.LocalEndpoint}"),
             ("http.client.connection.timeout.millis", "100"),
