@@ -52,15 +52,15 @@ public class HttpSourceTests
     public async Task Records_of_one_time_come_once_also_late_ones_and_after_a_restart()
     {
         var items = new List<string> { Item("b", 1), Item("a", 2), Item("c", 2) };
-        // The service responds with all from that second on, as many do.
+        // Like many real services, this one also returns items that the source has already read.
         await using var service =
             await TestService.StartAsync(_ => new TestResponse($$"""{"items": [{{string.Join(',', items)}}]}"""));
         await using var source = await SourceOf(service.Address, Feed).StartAsync();
         Assert.Equal(["b", "a", "c"], Keys(await source.ReadAsync(3)));
         Assert.Empty(await source.PollAsync());
 
-        // One that sorts before those that have come, one that is changed within the same second, and one that is
-        // older.
+        // Add a new item that sorts before those already read, an item changed within the same second, and an item
+        // older than the offset. Only the first two must be read.
         items.InsertRange(1, [Item("A", 2), Item("a", 2, "changed"), Item("z", 0)]);
         await source.RestartAsync();
         Assert.Equal(["A", "a"], Keys(await source.ReadAsync(2)));
@@ -175,11 +175,11 @@ public class HttpSourceTests
                 .Skip(first)
                 .Take(3)
                 .Select(number => Item($"{number}", number));
-            var next = first + 3 <= newest;
+            var hasNextPage = first + 3 <= newest;
             var link = way == "token" ? $"{page + 1}" : $"/items?page={page + 1}";
-            var nextInBody = next && way is ("link" or "token") ? $"\"{link}\"" : "null";
+            var nextInBody = hasNextPage && way is ("link" or "token") ? $"\"{link}\"" : "null";
             var linkHeader = $"</items?page=0>; rel=\"first\", <{link}>; title=\"x\"; rel=\"next\"";
-            (string, string)[] headers = next && way == "header" ? [("Link", linkHeader)] : [];
+            (string, string)[] headers = hasNextPage && way == "header" ? [("Link", linkHeader)] : [];
             return new TestResponse(
                 $$"""{"items": [{{string.Join(',', items)}}], "next": {{nextInBody}}}""", headers: headers);
         });
@@ -193,7 +193,7 @@ public class HttpSourceTests
         };
         await using var source = await SourceOf(service.Address, [.. Feed, .. paging]).StartAsync();
 
-        // Stopped after a page or two, it reads the list again.
+        // After a restart in the middle of paging, the source reads the list again from the first page.
         source.Store(await source.Task.PollAsync(default));
         source.Store(await source.Task.PollAsync(default));
         await source.RestartAsync();
@@ -212,16 +212,16 @@ public class HttpSourceTests
     public async Task Compressed_responses_and_other_character_sets_are_read(string way)
     {
         const string Text = """[{"name": "Åse"}]""";
-        using var packed = new MemoryStream();
-        await using (Stream packer = way == "br"
-            ? new BrotliStream(packed, CompressionMode.Compress)
-            : new GZipStream(packed, CompressionMode.Compress))
+        using var compressed = new MemoryStream();
+        await using (Stream compressor = way == "br"
+            ? new BrotliStream(compressed, CompressionMode.Compress)
+            : new GZipStream(compressed, CompressionMode.Compress))
         {
-            await packer.WriteAsync(Encoding.UTF8.GetBytes(Text));
+            await compressor.WriteAsync(Encoding.UTF8.GetBytes(Text));
         }
 
         await using var service = await TestService.StartAsync(_ => way is "gzip" or "br"
-            ? new TestResponse(packed.ToArray(), 200, "application/json", ("Content-Encoding", way))
+            ? new TestResponse(compressed.ToArray(), 200, "application/json", ("Content-Encoding", way))
             : new TestResponse(Encoding.GetEncoding(way).GetBytes(Text), 200, $"application/json; charset={way}"));
         await using var source =
             await SourceOf(service.Address, ("http.response.record.mapper", "StringKvSourceRecordMapper")).StartAsync();

@@ -9,10 +9,10 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Http;
 
-/// <param name="Path">With the query, as it was sent.</param>
+/// <param name="Path">The path, including the query string.</param>
 internal sealed record TestRequest(string Method, string Path, IReadOnlyDictionary<string, string> Headers, string Body)
 {
-    /// <summary>The body, where it is no text.</summary>
+    /// <summary>The body as raw bytes, for binary content.</summary>
     public byte[] Bytes { get; init; } = [];
 
     /// <summary>The path and query byte for byte: <see cref="Path"/> cannot tell %2523 from %23.</summary>
@@ -39,7 +39,7 @@ internal sealed record TestResponse(
     }
 }
 
-/// <summary>An HTTP service on a free port of this machine, which notes what it is asked.</summary>
+/// <summary>A mock HTTP service on a free local port that records the requests it receives.</summary>
 internal sealed class TestService : IAsyncDisposable
 {
     private readonly MockHttpServer _server;
@@ -54,7 +54,7 @@ internal sealed class TestService : IAsyncDisposable
 
     public ConcurrentQueue<TestRequest> Requests { get; }
 
-    /// <param name="certificate">For HTTPS.</param>
+    /// <param name="certificate">The server certificate for HTTPS, or null for plain HTTP.</param>
     public static async Task<TestService> StartAsync(
         Func<TestRequest, Task<TestResponse>> response, X509Certificate2? certificate = null)
     {

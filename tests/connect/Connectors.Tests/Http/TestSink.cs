@@ -4,7 +4,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Http;
 
-/// <summary>Runs one task of a sink as a worker does: records are given again after a passing failure.</summary>
+/// <summary>Runs one sink task as a worker would, and can redeliver records after a retriable failure.</summary>
 internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposable
 {
     public string ConnectorName => "shop";
@@ -15,7 +15,7 @@ internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposab
 
     public List<(long Offset, string Cause)> Rejected { get; } = [];
 
-    /// <summary>As <c>errors.tolerance=none</c>.</summary>
+    /// <summary>Whether a rejected record fails the task, as with <c>errors.tolerance=none</c>.</summary>
     public bool EndsOnErrors { get; set; }
 
     public static async Task<TestSink> StartAsync(
@@ -59,7 +59,7 @@ internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposab
         await task.FlushAsync(default);
     }
 
-    /// <returns>How often the records were given.</returns>
+    /// <returns>The number of attempts.</returns>
     public async Task<int> PutUntilTakenAsync(params IReadOnlyList<SinkRecord> records)
     {
         for (var tries = 1; ; tries++)
@@ -71,7 +71,7 @@ internal sealed class TestSink(SinkTask task) : ISinkTaskContext, IAsyncDisposab
             }
             catch (RetriableException) when (tries < 20)
             {
-                // As a worker does.
+                // Retry with the same records, as a worker does.
             }
         }
     }

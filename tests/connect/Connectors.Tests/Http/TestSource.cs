@@ -20,7 +20,7 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
 
     public ConcurrentDictionary<string, string> Reported { get; } = [];
 
-    /// <summary>As they are stored, in JSON.</summary>
+    /// <summary>The stored offsets by source partition. Keys and values are JSON.</summary>
     public Dictionary<string, string> Offsets { get; } = [];
 
     public SourceTask Task => _task!;
@@ -67,11 +67,11 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
         await StartAsync();
     }
 
-    /// <summary>Reads until there are so many records, all of which arrive.</summary>
+    /// <summary>Polls until at least <paramref name="count"/> records are read, and acknowledges their delivery.</summary>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) =>
         await PollLoop.RunAsync(PollAsync, records => records.Count >= count, () => Reported.Values);
 
-    /// <summary>Reads the next records, which do not arrive.</summary>
+    /// <summary>Reads the next records without acknowledging their delivery.</summary>
     public Task<List<SourceRecord>> TakeAsync() =>
         PollLoop.RunAsync(
             () => _task!.PollAsync(default).AsTask(), records => records.Count > 0, () => Reported.Values);

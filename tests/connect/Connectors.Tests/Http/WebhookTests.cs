@@ -90,7 +90,7 @@ public class WebhookTests
     {
         await using var source = await StartAsync(("webhook.timeout.ms", "50"));
         Assert.Equal(HttpStatusCode.ServiceUnavailable, (await SendAsync(source, "/orders", "1")).Status);
-        // Its sender repeats it.
+        // The record is discarded, because the sender will retry the request.
         Assert.Empty(await source.Task.PollAsync(default));
     }
 
@@ -103,7 +103,7 @@ public class WebhookTests
 
         await source.RestartAsync();
 
-        // The server closes the connections that it has not responded two seconds after its stop.
+        // A closed connection is also acceptable: the server closes unanswered connections two seconds after stopping.
         var failure = await Record.ExceptionAsync(
             async () => Assert.Equal(HttpStatusCode.ServiceUnavailable, (await sending).Status));
         Assert.True(failure is null or HttpRequestException, $"{failure}");

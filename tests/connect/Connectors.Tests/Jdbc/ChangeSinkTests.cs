@@ -4,7 +4,7 @@ using Milena.Connectors.Tests.Postgres;
 namespace Milena.Connectors.Tests.Jdbc;
 
 /// <summary>
-/// The sink writes the rows that PostgreSQL's source of changes has read, with Debezium's logical types.
+/// Tests the JDBC sink with rows from the PostgreSQL change data capture source, which use Debezium's logical types.
 /// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
@@ -12,7 +12,7 @@ public sealed class ChangeSinkTests(DatabaseServers servers)
 {
     private const string Columns = "d DATE, t3 TIME(3), t6 TIME, s3 TIMESTAMP(3), s6 TIMESTAMP, n NUMERIC";
 
-    /// <summary>Oslo's clocks skip the hour of both timestamps.</summary>
+    /// <summary>Both timestamps fall into the hour that Oslo skips when daylight saving time starts.</summary>
     private const string Row =
         "'2026-11-02', '09:30:00.125', '24:00', '2026-03-29 02:30:00.125', '1980-04-06 02:30:00.000001', -12.5";
 

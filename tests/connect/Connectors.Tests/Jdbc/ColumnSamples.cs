@@ -4,23 +4,23 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>A type of a database, and values of it: each in SQL, and as a record must have it.</summary>
+/// <summary>A column type with sample values, each as a SQL expression and as the expected record value.</summary>
 internal sealed record ColumnSample(string Type, IReadOnlyList<(string Sql, object? Value)> Values);
 
-/// <summary>The types of one database with values at their limits, and with random values between the limits.</summary>
-/// <remarks>Random dates are written as a distance from 1970, so the database's own calendar judges the connector's.</remarks>
+/// <summary>Generates boundary values and random values for the column types of one database.</summary>
+/// <remarks>Random dates are written as offsets from 1970, so that the database's calendar arithmetic checks the connector's.</remarks>
 internal sealed class ColumnSamples(string kind, int seed)
 {
     public const long DayMs = 86_400_000;
 
-    /// <summary>The first and the last day that .NET has, and those of PostgreSQL's timestamps, in days since 1970.</summary>
+    /// <summary>In days since 1970: the date range of .NET, and the wider range of PostgreSQL's timestamps.</summary>
     public const int FirstDay = -719_162, LastDay = 2_932_896, FirstWideDay = -2_440_588, LastWideDay = 106_762_939;
 
     private const int RandomValues = 6;
 
     private readonly Random _random = new(seed);
 
-    /// <summary>For a source and a sink with <c>db.timezone=Europe/Oslo</c>.</summary>
+    /// <summary>Returns samples of every column type. The expected values assume <c>db.timezone=Europe/Oslo</c>.</summary>
     public IReadOnlyList<ColumnSample> All() => kind switch
     {
         "postgresql" =>
@@ -66,7 +66,7 @@ internal sealed class ColumnSamples(string kind, int seed)
             Of("BIT(1)", ("0", (sbyte)0), ("1", (sbyte)1)),
             Of("BIT(64)", ("0xffffffffffffffff", Enumerable.Repeat(byte.MaxValue, 8).ToArray())),
             Of("ENUM('a', '1')", ("'a'", "a"), ("'1'", "1")),
-            // MariaDB keeps the text, and MySQL the values.
+            // MariaDB stores JSON text verbatim, whereas MySQL normalizes it.
             Of("JSON", ("'{\"a\": [1e2, null]}'", kind == "mysql" ? "{\"a\": [100.0, null]}" : "{\"a\": [1e2, null]}")),
         ],
         _ =>
@@ -84,7 +84,7 @@ internal sealed class ColumnSamples(string kind, int seed)
         ],
     };
 
-    /// <summary>Connect's types with values at their limits, for the tables that a sink makes. Not every database has space for each.</summary>
+    /// <summary>Boundary values of Connect's types, for tables that the sink creates. Not every database can store all of them.</summary>
     public IReadOnlyList<(Schema Schema, IReadOnlyList<object> Values)> OfRecords() =>
     [
         (Schema.Int8, [sbyte.MinValue, sbyte.MaxValue]),
@@ -110,7 +110,7 @@ internal sealed class ColumnSamples(string kind, int seed)
 
     private static string PostgreSqlTime(long ms) => $"DATE '1970-01-01' + {ms / DayMs} + INTERVAL '{ms % DayMs} milliseconds'";
 
-    /// <summary>Oslo's clocks: in summer, in winter, in the hour that comes twice, and at the end of the year 9999.</summary>
+    /// <summary>Oslo local times with their UTC values: summer, winter, the repeated hour in autumn, and the end of 9999.</summary>
     private static (string Sql, object? Value)[] WallClocks() =>
     [
         ("'2024-07-01 12:00:00.123'", new DateTime(2024, 7, 1, 10, 0, 0, 123)),
@@ -121,8 +121,8 @@ internal sealed class ColumnSamples(string kind, int seed)
 
     private IEnumerable<T> DrawValues<T>(Func<T> draw) => Enumerable.Range(0, RandomValues).Select(_ => draw());
 
-    private ColumnSample Integers(string type, long least, long max, Func<long, object> typed) =>
-        Of(type, new[] { least, max, 0 }.Concat(DrawValues(() => _random.NextInt64(least, max))).Select(number => ($"{number}", (object?)typed(number))));
+    private ColumnSample Integers(string type, long min, long max, Func<long, object> convert) =>
+        Of(type, new[] { min, max, 0 }.Concat(DrawValues(() => _random.NextInt64(min, max))).Select(number => ($"{number}", (object?)convert(number))));
 
     private ColumnSample Decimals(string type, int precision, int scale)
     {
@@ -170,7 +170,10 @@ internal sealed class ColumnSamples(string kind, int seed)
         .Concat(DrawValues(() => _random.Next(first, Math.Min(last, LastDay))))
         .Where(day => day >= first && day <= last);
 
-    /// <summary>Has both moments at which Oslo's clocks showed 02:30 on 2024-10-27, and 02:30 UTC on the day when they skipped that time.</summary>
+    /// <summary>
+    /// Generates UTC instants. The three constants are the two instants at which it was 02:30 in Oslo on 2024-10-27,
+    /// and 02:30 UTC on the day when Oslo skipped that local time.
+    /// </summary>
     private IEnumerable<(string Sql, object? Value)> Moments(int first, int last, Func<long, string> write) =>
         new[] { first * DayMs, ((last + 1) * DayMs) - 1, 1_729_989_000_000, 1_729_992_600_000, 1_711_852_200_000 }
             .Concat(Days(first, last).Select(day => (day * DayMs) + _random.NextInt64(DayMs)))

@@ -48,6 +48,7 @@ public sealed class DatabaseFilesTests : IDisposable
     [InlineData("Driver=Acme;SslKey=a;Pwd={b;c}", "*", "odbc")]
     public void The_files_in_a_url_are_found(string url, string files, string? dialect = null)
     {
+        // "*" represents a null path, which means that the connection could access any file.
         var found = _connector.FindFiles(ConfigOf(url, dialect)).Select(file => Path.GetFileName(file.Path) ?? "*");
         Assert.Equal(files, string.Join(' ', found.Order(StringComparer.Ordinal)));
     }
@@ -111,7 +112,7 @@ public sealed class DatabaseFilesTests : IDisposable
         _connector.Config.Parse(
             new Dictionary<string, string?> { [Database.Url] = url, [Database.DialectName] = dialect });
 
-    /// <summary>A driver that quotes values in braces, which the standard syntax does not know.</summary>
+    /// <summary>A driver that quotes values in braces, which the standard connection string parser does not support.</summary>
     private sealed class OdbcDialect : DatabaseDialect
     {
         public override string Name => "ODBC";

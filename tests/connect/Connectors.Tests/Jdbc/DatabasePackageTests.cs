@@ -9,7 +9,7 @@ using Oracle.ManagedDataAccess.Types;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>What can be shown of installed databases without a server.</summary>
+/// <summary>Tests the database dialects that are installed as packages, without a database server.</summary>
 public sealed class DatabasePackageTests : IDisposable
 {
     private readonly string _plugins = Directory.CreateTempSubdirectory("milena-dialects-").FullName;
@@ -192,7 +192,7 @@ public sealed class DatabasePackageTests : IDisposable
 
     public void Dispose()
     {
-        // Windows keeps the files of loaded assemblies.
+        // Windows locks the files of loaded assemblies, so they cannot be deleted.
         if (!OperatingSystem.IsWindows())
         {
             Directory.Delete(_plugins, recursive: true);

@@ -4,8 +4,8 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Jdbc;
 
 /// <summary>
-/// Source and sink on the databases that packages bring. Oracle takes part where <c>MILENA_ORACLE_URL</c> names an
-/// empty schema.
+/// Tests the source and the sink with dialects that are installed as packages. The Oracle cases run only if
+/// <c>MILENA_ORACLE_URL</c> points to an empty schema.
 /// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
@@ -26,7 +26,7 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var database = servers.Create(kind);
         database.Run(
             $"CREATE TABLE sales (id {database.Counter}, item VARCHAR(20), updated_at TIMESTAMP NOT NULL)",
-            Sold("hammer", 1), Sold("nail", 1), Sold("saw", 1));
+            InsertSale("hammer", 1), InsertSale("nail", 1), InsertSale("saw", 1));
         await using var source =
             await new TestSource(database.Url, ("table.whitelist", "sales"), ("batch.max.rows", "2")).StartAsync();
 
@@ -35,14 +35,14 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         Assert.Equal(["saw"], Items(await source.ReadAsync(1)));
         database.Run(
             "UPDATE sales SET item = 'screw', updated_at = TIMESTAMP '2024-01-01 00:00:02' WHERE id = 2",
-            Sold("axe", 3));
+            InsertSale("axe", 3));
 
         Assert.Equal(["screw", "axe"], Items(await source.ReadAsync(2)));
         Assert.Contains(
             source.Reported.Values,
             reported => reported.Contains("mode=timestamp+incrementing", StringComparison.Ordinal));
 
-        static string Sold(string item, int second) =>
+        static string InsertSale(string item, int second) =>
             $"INSERT INTO sales (item, updated_at) VALUES ('{item}', TIMESTAMP '2024-01-01 00:00:0{second}')";
     }
 
@@ -190,17 +190,17 @@ public class InstalledDatabaseTests(DatabaseServers servers)
         var file = $"{database.Url["jdbc:duckdb:".Length..]}.csv";
         await File.WriteAllTextAsync(file, "id,item\n1,nail\n");
         (string, string)[] settings = [("query", $"SELECT * FROM read_csv('{file}')"), ("mode", "bulk")];
-        await using (var closed = await new TestSource(database.Url, settings).StartAsync())
+        await using (var restricted = await new TestSource(database.Url, settings).StartAsync())
         {
             Assert.Contains(
                 "Permission",
-                (await Assert.ThrowsAsync<ConnectException>(() => closed.ReadAsync(1))).Message,
+                (await Assert.ThrowsAsync<ConnectException>(() => restricted.ReadAsync(1))).Message,
                 StringComparison.Ordinal);
         }
 
-        await using var open =
+        await using var unrestricted =
             await new TestSource($"{database.Url}?enable_external_access=true", settings).StartAsync();
-        Assert.Equal(["nail"], Items(await open.ReadAsync(1)));
+        Assert.Equal(["nail"], Items(await unrestricted.ReadAsync(1)));
     }
 
     private static IEnumerable<string?> Items(IEnumerable<SourceRecord> records) =>

@@ -6,7 +6,7 @@ using Milena.Data.Integration.Tests.RoundTrips;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>What goes in comes out, or an error names the value.</summary>
+/// <summary>With each installable dialect, a value either round-trips unchanged or is rejected with an error that identifies it.</summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public class InstalledDatabaseValueTests(DatabaseServers servers)
@@ -18,6 +18,8 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
     public async Task The_samples_of_the_matrix_pass_through_a_table_that_the_sink_makes(string kind)
     {
         var database = servers.Create(kind);
+
+        // Build one column for each scalar type, and one row for each sample value.
         var shapes = Samples.Shapes.Values.Where(shape => shape is { Seed: 0, Shape.Kind: < Kind.Enum })
             .Select(shape => shape.Shape)
             .ToList();
@@ -36,6 +38,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
                         id, new Struct(schema) { ["id"] = id, [cell.Column] = ToRecordValue(cell.Shape, cell.Value) })),
             ]);
 
+        // Exactly the values that the database cannot store must be rejected, each with an error that identifies it.
         var rejected = sink.Rejected.ToDictionary(entry => (int)entry.Offset, entry => entry.Cause);
         AssertNone(
             cells.Index()
@@ -47,6 +50,8 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
             && !pair.Value.Contains("0x00", StringComparison.Ordinal))
             .Select(pair => $"{cells[pair.Key]} is not named: {pair.Value}"));
         Assert.Empty(sink.Reported.Values.OfType<string>());
+
+        // All other values must be read back unchanged.
         var rows = await ReadAsync(database, "sales", cells.Count - rejected.Count);
         AssertNone(rows.Select(row => (Sent: cells[int.Parse($"{row["id"]}", CultureInfo.InvariantCulture)], Row: row))
             .Where(
@@ -123,7 +128,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
             ["1"], database.Query("SELECT id FROM sales WHERE price = 20 AND sold = TIMESTAMP '2024-07-01 12:00:00'"));
     }
 
-    /// <returns>Each type with a value in SQL, and as <c>milena.column.types=plain</c> gives it.</returns>
+    /// <returns>Each type with a SQL literal, and the text expected with <c>milena.column.types=plain</c>.</returns>
     private static (string Type, string Sql, string Plain)[] OwnTypes(string kind) => kind switch
     {
         "duckdb" =>
@@ -185,7 +190,8 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
     };
 
     /// <summary>
-    /// Values that are changed as the database's page says. Npgsql takes .NET's first and last time for infinite.
+    /// Whether the database is documented to alter the value. For example, Npgsql treats .NET's minimum and maximum
+    /// times as infinity.
     /// </summary>
     private static bool IsLeftToTheDatabase(string kind, Shape shape, object value) => (kind, value) switch
     {
@@ -223,7 +229,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
         }[(int)shape.Kind],
     };
 
-    /// <summary>A sample as a record has it.</summary>
+    /// <summary>Converts a sample to the .NET type that a Connect record uses.</summary>
     private static object ToRecordValue(Shape shape, object value) => (shape.Kind, value) switch
     {
         (Kind.Int8, long number) => (sbyte)number,
@@ -236,7 +242,7 @@ public class InstalledDatabaseValueTests(DatabaseServers servers)
         _ => value,
     };
 
-    /// <summary>A database may have a wider type than the record.</summary>
+    /// <summary>Converts a value that was read back to the sample's type, because the column's type may be wider.</summary>
     private static object? NarrowToShape(Shape shape, object? read) => (shape.Kind, read) switch
     {
         (Kind.Boolean, BigDecimal number) => number.Unscaled.IsOne,

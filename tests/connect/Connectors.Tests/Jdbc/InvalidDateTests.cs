@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>The source with dates that MySQL keeps and the calendar lacks.</summary>
+/// <summary>Tests the source with invalid dates that MySQL can store, such as February 30.</summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class InvalidDateTests(DatabaseServers servers)
@@ -49,7 +49,7 @@ public sealed class InvalidDateTests(DatabaseServers servers)
         database.Run($"CREATE TABLE sales ({columns})");
         await using var source = await new TestSource(database.Url, ("poll.interval.ms", "1")).StartAsync();
         var id = 0;
-        // With a key, a later row may also have the time of the last one.
+        // With a primary key, the source also finds later rows with an equal timestamp, so use each timestamp twice.
         foreach (var time in Times.SelectMany(time => Enumerable.Repeat(time, columns.Contains("KEY") ? 2 : 1)))
         {
             database.Run(Mode, $"INSERT INTO sales VALUES ({++id}, '{time}'), ({++id}, '{time}')");

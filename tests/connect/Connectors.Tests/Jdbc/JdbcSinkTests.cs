@@ -91,6 +91,7 @@ public class JdbcSinkTests(DatabaseServers servers)
         database.Run("CREATE TABLE sales (id INT PRIMARY KEY, name VARCHAR(20) NOT NULL)");
         await using var sink = await TestSink.StartAsync(database);
 
+        // Record 7 has a duplicate key, and record 13 violates NOT NULL.
         await sink.PutAsync([.. Enumerable.Range(0, 20).Select(offset =>
         {
             var id = offset == 7 ? 6 : offset;
@@ -109,7 +110,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [InlineData("sqlite")]
     public async Task Nothing_of_a_batch_is_written_when_a_bad_record_ends_the_task(string kind)
     {
-        // The worker has committed no offset then, and the next task gets the whole batch.
+        // The worker commits no offset after the failure, so the next task receives the whole batch again.
         var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id INT, name VARCHAR(20) NOT NULL)");
         await using var sink = await TestSink.StartAsync(database);
@@ -223,10 +224,10 @@ public class JdbcSinkTests(DatabaseServers servers)
     {
         var database = servers.Create(kind);
         database.Run("CREATE TABLE sales (id BIGINT)", "INSERT INTO sales VALUES (0)");
-        await using (var careful = await TestSink.StartAsync(database))
+        await using (var withoutAutoEvolve = await TestSink.StartAsync(database))
         {
-            await careful.PutAsync(Record(0, 1, "a"));
-            Assert.Contains("auto.evolve=true", Assert.Single(careful.Rejected).Cause, StringComparison.Ordinal);
+            await withoutAutoEvolve.PutAsync(Record(0, 1, "a"));
+            Assert.Contains("auto.evolve=true", Assert.Single(withoutAutoEvolve.Rejected).Cause, StringComparison.Ordinal);
         }
 
         await using var sink = await TestSink.StartAsync(database, ("auto.evolve", "true"));
@@ -242,7 +243,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     public async Task Keys_may_be_the_records_places_or_fields_of_their_values(string kind)
     {
         var database = servers.Create(kind);
-        await using (var places = await TestSink.StartAsync(
+        await using (var coordinateSink = await TestSink.StartAsync(
             database,
             ("auto.create", "true"),
             ("pk.mode", "kafka"),
@@ -250,8 +251,8 @@ public class JdbcSinkTests(DatabaseServers servers)
             ("table.name.format", "places_of_${topic}"),
             ("fields.whitelist", "name")))
         {
-            await places.PutAsync(Record(4, 1, "a"), Record(5, 1, "b"));
-            Assert.Empty(places.Rejected);
+            await coordinateSink.PutAsync(Record(4, 1, "a"), Record(5, 1, "b"));
+            Assert.Empty(coordinateSink.Rejected);
         }
 
         Assert.Equal(
@@ -259,9 +260,9 @@ public class JdbcSinkTests(DatabaseServers servers)
 
         database.Run(
             "CREATE TABLE sales (id BIGINT PRIMARY KEY, name VARCHAR(20))", "INSERT INTO sales VALUES (1, 'old')");
-        await using var changes = await TestSink.StartAsync(
+        await using var updateSink = await TestSink.StartAsync(
             database, ("pk.mode", "record_value"), ("pk.fields", "id"), ("insert.mode", "update"));
-        await changes.PutAsync(Record(0, 1, "new"), Record(1, 2, "missing"));
+        await updateSink.PutAsync(Record(0, 1, "new"), Record(1, 2, "missing"));
         Assert.Equal(["1,new"], database.Query("SELECT id, name FROM sales"));
     }
 
@@ -270,7 +271,7 @@ public class JdbcSinkTests(DatabaseServers servers)
     [InlineData("mysql")]
     public async Task A_record_that_the_server_does_not_take_for_its_size_is_rejected(string kind)
     {
-        // The servers take 16 MiB at once.
+        // max_allowed_packet is 16 MiB. The 20 MiB record exceeds it, and the eight 3 MiB records do so only together.
         var database = servers.Create(kind);
         await using var sink = await TestSink.StartAsync(database, ("auto.create", "true"));
 
@@ -330,8 +331,8 @@ public class JdbcSinkTests(DatabaseServers servers)
         await sink.PutAsync(Record(0, 1, "a"));
 
         servers.StopPostgreSql();
-        var away = await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Record(1, 2, "b")));
-        Assert.Contains("PostgreSQL at 127.0.0.1", away.Message, StringComparison.Ordinal);
+        var outage = await Assert.ThrowsAsync<RetriableException>(() => sink.PutAsync(Record(1, 2, "b")));
+        Assert.Contains("PostgreSQL at 127.0.0.1", outage.Message, StringComparison.Ordinal);
         servers.ResumePostgreSql();
         await sink.PutAsync(Record(1, 2, "b"));
 

@@ -12,7 +12,7 @@ public class JdbcSourceTests(DatabaseServers servers)
     [SkippableFact]
     public async Task Rows_of_the_present_second_wait_for_its_end_where_a_column_has_whole_seconds()
     {
-        // Another row may get the same time until then, and would be behind the position for ever.
+        // Until the second ends, another row may get the same timestamp. Reading earlier would skip that row forever.
         var database = servers.Create("postgresql");
         database.Run(
             "CREATE TABLE sales (amount INT, changed TIMESTAMP(0) NOT NULL)",
@@ -136,7 +136,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         Assert.Equal(10, read.Count);
         if (hasKey)
         {
-            // The offset names the row, so that a new task goes on behind it.
+            // The offset includes the row's key, so a new task can resume right after that row.
             await source.RestartAsync();
         }
 
@@ -257,9 +257,9 @@ public class JdbcSourceTests(DatabaseServers servers)
             $"INSERT INTO sales (amount, updated_at) VALUES (1, {before}), (2, {now})");
         await using var delayed =
             await new TestSource(database.Url, ("timestamp.delay.interval.ms", "3600000")).StartAsync();
-        await using var hasty = await new TestSource(database.Url).StartAsync();
+        await using var undelayed = await new TestSource(database.Url).StartAsync();
 
-        Assert.Equal([1, 2], Amounts(await hasty.ReadAsync(2)));
+        Assert.Equal([1, 2], Amounts(await undelayed.ReadAsync(2)));
         Assert.Equal([1], Amounts(await delayed.ReadAsync(1)));
         for (var i = 0; i < 4; i++)
         {
@@ -267,7 +267,7 @@ public class JdbcSourceTests(DatabaseServers servers)
         }
     }
 
-    /// <remarks>Most applications write UTC, also where their server stands in Tokyo.</remarks>
+    /// <remarks>Most applications write UTC timestamps, even if the database server is in another time zone.</remarks>
     [SkippableTheory]
     [InlineData("mariadb", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
     [InlineData("mysql", "UTC_TIMESTAMP", "UTC_TIMESTAMP - INTERVAL 2 HOUR")]
@@ -370,10 +370,10 @@ public class JdbcSourceTests(DatabaseServers servers)
             $"CREATE TABLE sales (id {database.Counter}, amount INT)",
             "INSERT INTO sales (amount) VALUES (1), (2), (3)");
         await using var source = new TestSource(database.Url, ("mode", "incrementing"));
-        var where = System.Text.Json.JsonSerializer.Deserialize<Dictionary<string, string>>(
+        var sourcePartition = System.Text.Json.JsonSerializer.Deserialize<Dictionary<string, string>>(
             partition.Replace("DATABASE", name))!
             .ToDictionary(pair => pair.Key, pair => (object?)pair.Value);
-        source.Offsets[TestSource.KeyOf(where)] = new Dictionary<string, object?> { ["incrementing"] = 2L };
+        source.Offsets[TestSource.KeyOf(sourcePartition)] = new Dictionary<string, object?> { ["incrementing"] = 2L };
         await source.StartAsync();
 
         var record = Assert.Single(await source.ReadAsync(1));

@@ -1,11 +1,11 @@
 namespace Milena.Connectors.Tests.Jdbc;
 
 /// <summary>
-/// Gives MariaDB or MySQL another time zone and mode until it is disposed. Other databases stay as they are.
+/// Overrides the global time zone and SQL mode of MariaDB or MySQL until disposed. Has no effect on other databases.
 /// </summary>
 internal sealed class MySqlSettings : IDisposable
 {
-    /// <summary>Oslo's time, with its changes of 2024 alone. A new server has no zones by name.</summary>
+    /// <summary>A time zone with only Oslo's 2024 transitions. The constructor defines it, because a new server has no named zones.</summary>
     public const string Oslo = "Oslo";
 
     private readonly TestDatabase _database;

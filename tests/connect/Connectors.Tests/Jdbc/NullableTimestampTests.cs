@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>The source's own choice of mode for tables whose time column may be null.</summary>
+/// <summary>Tests automatic mode selection for tables with a nullable timestamp column.</summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class NullableTimestampTests(DatabaseServers servers)
@@ -39,10 +39,11 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
         var version = 0;
         for (var round = 1; round <= 8; round++)
         {
+            // Every insert and update writes a unique version number to column n. Each must be read exactly once.
             var now = $"'2020-01-01 00:00:{round:00}'";
             string[] times = ["NULL", now, now, "'2001-01-01 00:00:00'", database.IsMySql ? "0" : "NULL"];
             var updated = Enumerable.Range(1, rows).Where(_ => random.Next(4) == 0).ToList();
-            var first = version + 1;
+            var firstVersion = version + 1;
             var inserted = random.Next(1, 8);
             database.RunTogether(
             [
@@ -54,7 +55,7 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
             rows += inserted;
 
             var versions = new List<int>();
-            while (versions.Count <= version - first)
+            while (versions.Count <= version - firstVersion)
             {
                 versions.AddRange(Versions(await source.ReadAsync(1)));
                 if (random.Next(3) == 0)
@@ -63,7 +64,7 @@ public sealed class NullableTimestampTests(DatabaseServers servers)
                 }
             }
 
-            Assert.Equal(Enumerable.Range(first, version - first + 1), versions.Order());
+            Assert.Equal(Enumerable.Range(firstVersion, version - firstVersion + 1), versions.Order());
         }
     }
 

@@ -55,7 +55,7 @@ public class RecreatedTableTests(DatabaseServers servers)
         await source.ReadAsync(2);
         if (database.IsMySql)
         {
-            // It knows the time of a table's creation in seconds.
+            // MySQL records a table's creation time in whole seconds. Wait, so that the new table gets a different time.
             const string IsOlder =
                 "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND CREATE_TIME < NOW() - INTERVAL 1 SECOND";
             await source.ReadNothingUntilAsync(() => database.Query(IsOlder) is ["1"]);
@@ -80,6 +80,7 @@ public class RecreatedTableTests(DatabaseServers servers)
         await using var source = await new TestSource(database.Url, ("mode", "incrementing")).StartAsync();
         await source.ReadAsync(2);
 
+        // The DO loop keeps the transaction open until the task is blocked on the table's lock.
         var loading = Task.Run(() => database.Run(
             "BEGIN",
             "DROP TABLE sales",
@@ -140,7 +141,7 @@ public class RecreatedTableTests(DatabaseServers servers)
         await source.ReadAsync(2);
 
         database.Run(change);
-        // A poll either waits for the table's turn or reads it.
+        // Poll several times, because a single poll may only wait for the poll interval without querying the table.
         for (var poll = 0; poll < 5; poll++)
         {
             Assert.Empty(await source.PollAsync());

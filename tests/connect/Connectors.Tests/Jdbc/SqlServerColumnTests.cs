@@ -4,7 +4,7 @@ using Milena.Connectors.Jdbc;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>No SQL Server is at hand, so SQLite serves the dialect's query from a copy of the catalog's rows.</summary>
+/// <summary>No SQL Server is available, so these tests run the dialect's query on a SQLite imitation of its system catalog.</summary>
 public class SqlServerColumnTests
 {
     [Fact]

@@ -22,7 +22,7 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
 
     public List<(long Offset, string Cause)> Rejected { get; } = [];
 
-    /// <summary>As <c>errors.tolerance=none</c>.</summary>
+    /// <summary>Whether a rejected record fails the task, as with <c>errors.tolerance=none</c>.</summary>
     public bool EndsOnErrors { get; set; }
 
     public bool SkipsBadRecords => !EndsOnErrors;

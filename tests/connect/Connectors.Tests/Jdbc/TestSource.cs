@@ -31,6 +31,7 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
 
     public Dictionary<string, IReadOnlyDictionary<string, object?>> Offsets { get; } = [];
 
+    /// <summary>Released each time the connector requests a task reconfiguration.</summary>
     public SemaphoreSlim NewTasks { get; } = new(0);
 
     public Exception? Failure { get; private set; }
@@ -67,6 +68,7 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
         return this;
     }
 
+    /// <summary>Stops the tasks, and starts new ones with fresh configurations from the connector.</summary>
     public async Task DivideAsync(int tasks = 1)
     {
         await StopTasksAsync();
@@ -86,16 +88,16 @@ internal sealed class TestSource : IConnectorContext, ISourceTaskContext, IAsync
         await StartAsync();
     }
 
-    /// <summary>Reads batches until there are so many records.</summary>
+    /// <summary>Reads whole batches until there are at least <paramref name="count"/> records.</summary>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) =>
         await PollLoop.RunAsync(PollAsync, records => records.Count >= count, () => Reported.Values);
 
-    /// <summary>Polls until a condition holds. No record may come meanwhile.</summary>
+    /// <summary>Polls until a condition holds, and asserts that no record is read in the meantime.</summary>
     public async Task ReadNothingUntilAsync(Func<bool> condition) =>
         Assert.Empty(
             await PollLoop.RunAsync(PollAsync, records => records.Count > 0 || condition(), () => Reported.Values));
 
-    /// <summary>One call to each task.</summary>
+    /// <summary>Polls each task once, and stores the offsets of its records.</summary>
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {
         var records = new List<SourceRecord>();

@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>Positions in tables that are read by a time column.</summary>
+/// <summary>Tests the source's offsets for tables that are read by a timestamp column.</summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public class TimestampModeTests(DatabaseServers servers)
@@ -34,7 +34,7 @@ public class TimestampModeTests(DatabaseServers servers)
         Assert.Equal([2, 3], Ids(await source.ReadAsync(1)));
     }
 
-    /// <param name="storedHours">How far the offset is from the moment of the second row, which was read last.</param>
+    /// <param name="storedHours">The stored offset minus the UTC time of row 2, the last row read, in hours.</param>
     [SkippableTheory]
     [InlineData("+09:00", "UTC", 9, new[] { 3 })]
     [InlineData("+09:00", "Asia/Tokyo", 0, new[] { 3 })]

@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Jdbc;
 
 /// <summary>
-/// What goes in comes out, or an error names the value and the fix. Each type has a column, and each value a row.
+/// Each value either round-trips unchanged, or is rejected with an error that gives the value and a fix. The test
+/// tables have one column per type and one row per value.
 /// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
@@ -102,8 +103,8 @@ public class TypeRoundTripTests(DatabaseServers servers)
                 $"'{cells[(int)entry.Offset].Column}'.* cannot hold \\S+.*fields.whitelist", entry.Cause));
         if (kind == "sqlite")
         {
-            // The sink keeps decimals and times as texts there. A view would lose the names of types, so a second table
-            // gives them back.
+            // In SQLite, the sink stores decimals and times as text. Copy the rows to a table with declared types, so
+            // that the source can parse them. A view would lose the type names.
             database.Run(
                 "ALTER TABLE sales RENAME TO texts",
                 "CREATE TABLE sales (id INT, c0 INT, c1 INT, c2 INT, c3 INT, c4 REAL, c5 REAL, c6 TEXT, c7 TEXT, c8 TEXT, c9 BLOB, "
@@ -119,6 +120,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
             .Select(
                 entry => $"{entry.Sent.Schema}: {JavaText.Of(entry.Row[entry.Sent.Column])}, not {JavaText.Of(entry.Sent.Value)}"));
 
+        // FirstDay - 306 is March 1 of the year 0.
         bool CanStore(Schema type, object value) => (kind, type.Name, value) switch
         {
             ("postgresql", _, string text) => !text.Contains('\0'),
@@ -256,19 +258,19 @@ public class TypeRoundTripTests(DatabaseServers servers)
             "INSERT INTO things VALUES (1, 0.14, 2.50, '2026-11-02', '09:30', '2026-11-02 09:30:00.5', '2026-11-02 09:30+01', 'infinity')");
         await using var source = await new TestSource(database.Url, ("mode", "bulk")).StartAsync();
 
-        var usual = (Struct)(await source.ReadAsync(1))[0].Value!;
+        var withDefaults = (Struct)(await source.ReadAsync(1))[0].Value!;
         var plain = (await ReadAsync(database, "things", 1, ("milena.column.types", "plain")))[0];
         var mixed =
             (await ReadAsync(database, "things", 1, ("milena.column.types", "plain"), ("numeric.mapping", "none")))[0];
 
         Assert.Equal(
             [BigDecimal.Parse("0.14"), new DateOnly(2026, 11, 2), DateOnly.MaxValue],
-            [usual["price"], usual["day"], usual["until"]]);
+            [withDefaults["price"], withDefaults["day"], withDefaults["until"]]);
         Assert.Contains("milena.column.types=plain", source.Reported["types"], StringComparison.Ordinal);
         Assert.Equal(
             "Struct{id=1,price=0.14,free=2.50,day=2026-11-02,hour=09:30:00,born=2026-11-02T09:30:00.5,moment=2026-11-02T08:30:00Z,until=infinity}",
             JavaText.Of(plain));
-        Assert.Equal([0.14, usual["price"]], [plain["price"], mixed["price"]]);
+        Assert.Equal([0.14, withDefaults["price"]], [plain["price"], mixed["price"]]);
     }
 
     [SkippableFact]

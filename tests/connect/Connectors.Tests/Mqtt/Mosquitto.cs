@@ -7,7 +7,7 @@ using MQTTnet.Protocol;
 
 namespace Milena.Connectors.Tests.Mqtt;
 
-/// <summary>A broker of one test, with the settings that the test gives it.</summary>
+/// <summary>A Mosquitto MQTT broker for a single test.</summary>
 internal sealed class Mosquitto : IDisposable
 {
     private const string Program = "/usr/sbin/mosquitto";
@@ -15,7 +15,7 @@ internal sealed class Mosquitto : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-mqtt-").FullName;
     private Process? _process;
 
-    /// <param name="listener">Settings of its one listener.</param>
+    /// <param name="listener">The configuration lines for the broker's only listener.</param>
     public Mosquitto(string listener = "allow_anonymous true")
     {
         Assert.True(
@@ -32,7 +32,7 @@ internal sealed class Mosquitto : IDisposable
 
     public string Address => $"tcp://127.0.0.1:{Port}";
 
-    /// <summary>What the broker has noted: which clients came, and with which subscriptions.</summary>
+    /// <summary>The broker's log, which includes client connections and subscriptions.</summary>
     private string Log
     {
         get
@@ -43,7 +43,7 @@ internal sealed class Mosquitto : IDisposable
         }
     }
 
-    /// <summary>Polls the log until a pattern is in it so many times.</summary>
+    /// <summary>Waits until the log matches the pattern at least the given number of times.</summary>
     public Task UntilLoggedAsync(string pattern, int times = 1) =>
         Wait.UntilAsync(() => Regex.Count(Log, pattern) >= times, () => Log, pattern);
 
@@ -54,7 +54,7 @@ internal sealed class Mosquitto : IDisposable
         Wait.Until(() => ServerProcess.Listens(Port), () => $"mosquitto responds: {Log}");
     }
 
-    /// <summary>Ends it as its service does: it keeps its sessions.</summary>
+    /// <summary>Stops the broker gracefully with SIGTERM, so that it persists its sessions.</summary>
     public void Stop()
     {
         using var process = _process!;
@@ -64,7 +64,7 @@ internal sealed class Mosquitto : IDisposable
         _process = null;
     }
 
-    /// <summary>A client of the test's own.</summary>
+    /// <summary>Connects a new MQTT 5 client for the test to use.</summary>
     public async Task<IMqttClient> ConnectAsync()
     {
         var client = new MqttClientFactory().CreateMqttClient();
@@ -76,18 +76,18 @@ internal sealed class Mosquitto : IDisposable
         return client;
     }
 
-    /// <summary>Publishes texts, each of which the broker confirms.</summary>
+    /// <summary>Publishes messages with QoS 1, and waits for their acknowledgements.</summary>
     public Task PublishAsync(string topic, params string[] texts) =>
         PublishAsync(MqttQualityOfServiceLevel.AtLeastOnce, topic, texts);
 
-    /// <summary>With QoS 2, messages of one call may change their order.</summary>
+    /// <summary>Publishes messages with the given QoS. With QoS 2, the messages of one call may be reordered.</summary>
     public async Task PublishAsync(MqttQualityOfServiceLevel qos, string topic, params string[] texts)
     {
         using var client = await ConnectAsync();
-        foreach (var some in texts.Chunk(20))
+        foreach (var chunk in texts.Chunk(20))
         {
             await Task.WhenAll(
-                some.Select(
+                chunk.Select(
                     text =>
                         client.PublishAsync(
                             new MqttApplicationMessage
@@ -101,7 +101,7 @@ internal sealed class Mosquitto : IDisposable
         await client.DisconnectAsync();
     }
 
-    /// <summary>Notes what comes from now on, as "topic=text".</summary>
+    /// <summary>Subscribes to the filter, and returns a listener that records the messages received from now on.</summary>
     public async Task<Listener> ListenAsync(string filter)
     {
         var listener = new Listener(await ConnectAsync());

@@ -32,7 +32,7 @@ public sealed class MqttSecurityTests : IDisposable
     public async Task Certificates_come_from_files()
     {
         using var broker = new Mosquitto(Listener);
-        await using var java = await Source(
+        await using var pkcs12 = await Source(
             broker,
             ("mqtt.ssl.trust.store.path", PathOf("root.pem")),
             ("mqtt.ssl.key.store.path", PathOf("reader.p12")),
@@ -122,7 +122,7 @@ public sealed class MqttSecurityTests : IDisposable
             .. settings,
         ]);
 
-    /// <param name="issuer">Null for one that signs others.</param>
+    /// <param name="issuer">The issuing CA, or null to create a self-signed CA certificate.</param>
     private static X509Certificate2 CreateCertificate(string name, X509Certificate2? issuer)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

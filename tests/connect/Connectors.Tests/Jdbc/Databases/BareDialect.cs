@@ -5,8 +5,8 @@ using Npgsql;
 namespace Milena.Connectors.Tests.Jdbc;
 
 /// <summary>
-/// PostgreSQL as if it were not built in. The description says next to nothing, so the provider and standard SQL
-/// decide.
+/// A minimal third-party dialect that runs against PostgreSQL. It overrides almost nothing, so tests with it exercise
+/// the defaults, which rely on the ADO.NET provider and standard SQL.
 /// </summary>
 internal sealed class BareDialect : DatabaseDialect
 {

@@ -21,7 +21,7 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
 
     internal FirebirdServer Firebird => _firebird.Value;
 
-    /// <summary>An empty database on a server of that kind, which is started when it is first needed.</summary>
+    /// <summary>Creates an empty database of the given kind, starting its server on first use.</summary>
     public TestDatabase Create(string kind)
     {
         var name = $"demo{Interlocked.Increment(ref _count)}";
@@ -99,7 +99,8 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
     }
 
     /// <summary>
-    /// All tests share one schema. It must be empty at first, so that only their own tables are ever dropped.
+    /// Drops all tables in the Oracle schema that the tests share. The schema must be empty on first use, so that only
+    /// tables created by the tests are ever dropped.
     /// </summary>
     private TestDatabase EmptyOracle()
     {
@@ -116,9 +117,9 @@ public sealed class DatabaseServers : ICollectionFixture<DatabaseServers>, IDisp
         return _oracle;
     }
 
-    private static void RequirePackage(bool isThere, string package)
+    private static void RequirePackage(bool isInstalled, string package)
     {
-        Assert.True(isThere || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
-        Skip.IfNot(isThere, $"the package {package} is missing");
+        Assert.True(isInstalled || Environment.GetEnvironmentVariable("CI") is null, $"The package {package} is missing.");
+        Skip.IfNot(isInstalled, $"the package {package} is missing");
     }
 }

@@ -66,7 +66,7 @@ internal sealed class FirebirdServer : IDisposable
     private string ConnectionTo(string name) =>
         $"DataSource=127.0.0.1;Port={_port};Database={_root}/{name}.fdb;User=SYSDBA;Password=hammer;Charset=UTF8;Pooling=false";
 
-    /// <remarks>The server would take a socket on its standard input for a client.</remarks>
+    /// <remarks>Redirects standard input, because the server would treat an inherited socket as a client connection.</remarks>
     private Process Run(string program, params string[] arguments) =>
         Process.Start(new ProcessStartInfo(program, arguments)
         {

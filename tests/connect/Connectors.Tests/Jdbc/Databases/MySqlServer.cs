@@ -24,8 +24,8 @@ internal sealed class MySqlServer : IDisposable
         Skip.IfNot(File.Exists(program), skipReason);
         _kind = kind;
         _data = Directory.CreateTempSubdirectory("milena-mysql-").FullName;
-        // A server that starts deletes the temporary tables in its tmpdir. Another server whose tables those are
-        // crashes.
+        // Each server needs its own tmpdir. On startup, a server deletes all temporary tables there, which would
+        // crash another server that is using them.
         string[] common =
             ["--no-defaults", $"--datadir={_data}/data", $"--tmpdir={_data}", $"--user={Environment.UserName}"];
         if (kind == "mysql")
@@ -39,7 +39,7 @@ internal sealed class MySqlServer : IDisposable
                 [.. common, "--auth-root-authentication-method=normal", "--skip-test-db"]);
         }
 
-        string[] own = kind == "mysql"
+        string[] vendorOptions = kind == "mysql"
             ? ["--mysqlx=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"]
             : ["--log-slave-updates"];
         _options =
@@ -48,7 +48,7 @@ internal sealed class MySqlServer : IDisposable
             $"--log-error={_data}/log.err", "--sql-mode=",
             "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--log-bin=binlog", "--binlog-format=ROW",
             $"--server-id={Port}",
-            "--max-allowed-packet=16M", .. own, .. options,
+            "--max-allowed-packet=16M", .. vendorOptions, .. options,
         ];
         Start();
     }

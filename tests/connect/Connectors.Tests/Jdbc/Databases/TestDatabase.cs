@@ -11,7 +11,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.Jdbc;
 
-/// <summary>A database of one test.</summary>
+/// <summary>A database created for a single test, with helpers to run SQL.</summary>
 public sealed class TestDatabase(string kind, string url)
 {
     public static IReadOnlyList<DatabaseDialect> Installed { get; } =
@@ -24,7 +24,7 @@ public sealed class TestDatabase(string kind, string url)
     /// <summary>MySQL or MariaDB.</summary>
     public bool IsMySql => kind is "mariadb" or "mysql";
 
-    /// <summary>The type of a column that counts up, with its key.</summary>
+    /// <summary>The column definition of an auto-incrementing primary key.</summary>
     public string Counter => kind switch
     {
         "mariadb" or "mysql" => "BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY",
@@ -37,8 +37,8 @@ public sealed class TestDatabase(string kind, string url)
     public string Time => IsMySql ? "DATETIME(6)" : "TIMESTAMP";
 
     /// <summary>
-    /// Puts the files of a database's package into a folder of plug-ins, as an installation does. A built-in database
-    /// has none.
+    /// Copies a dialect's package files into a plug-in folder, as an installation would. Copies nothing for a built-in
+    /// dialect.
     /// </summary>
     public static void Install(string kind, string plugins)
     {
@@ -67,7 +67,7 @@ public sealed class TestDatabase(string kind, string url)
     {
         using var connection = Open();
 
-        // Firebird drops a table that another connection has read only in a transaction that waits.
+        // Firebird requires a WAIT transaction to drop a table that another connection has read.
         using var transaction = connection is FbConnection firebird
             ? firebird.BeginTransaction(new FbTransactionOptions { TransactionBehavior = FbTransactionBehavior.Wait })
             : connection.BeginTransaction();
@@ -75,7 +75,7 @@ public sealed class TestDatabase(string kind, string url)
         transaction.Commit();
     }
 
-    /// <summary>Each row as a text, with its values between commas.</summary>
+    /// <summary>Runs a query, and returns each row as comma-separated text.</summary>
     public IReadOnlyList<string> Query(string query)
     {
         using var connection = Open();
