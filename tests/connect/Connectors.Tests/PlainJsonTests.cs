@@ -16,7 +16,7 @@ public sealed class PlainJsonTests
 {
     private static readonly PlainJson Text = new() { Times = JsonTimes.Text };
 
-    /// <summary>Running pipelines depend on these forms.</summary>
+    /// <summary>Existing pipelines depend on these exact formats.</summary>
     [Theory]
     [InlineData(
         "S3",

@@ -4,8 +4,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests;
 
 /// <summary>
-/// The loop in which a worker calls a source task. It has no pause, because each poll waits for the task's next
-/// records.
+/// Polls a source task like a worker. The loop needs no delay, because each poll waits for the next records.
 /// </summary>
 internal static class PollLoop
 {

@@ -75,7 +75,7 @@ public class MqttSourceTests
         await source.ArriveAsync(1);
         await broker.UntilLoggedAsync(Confirmation, times: 2);
 
-        // The crash comes before the others have arrived.
+        // Restart before records 2 and 3 are delivered.
         await source.RestartAsync();
         Assert.Equal(["2", "3"], (await source.ReadAsync(2)).Select(TextOf));
         await source.ArriveAsync(2);
@@ -224,7 +224,7 @@ public class MqttSourceTests
     private static RunningSource Source(Mosquitto broker, params (string Name, string Value)[] settings) =>
         new(() => new MqttSourceConnector(), [("mqtt.server.uri", broker.Address), .. settings]);
 
-    /// <summary>Messages before the subscription would be lost. A first message proves that it exists.</summary>
+    /// <summary>Waits until a probe message is received. Messages published before the source subscribes would be lost.</summary>
     private static async Task WaitForSubscriptionAsync(Mosquitto broker, RunningSource source, string topic)
     {
         await broker.UntilLoggedAsync("SUBSCRIBE from");

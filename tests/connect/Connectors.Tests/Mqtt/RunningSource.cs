@@ -7,7 +7,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.Mqtt;
 
 /// <summary>
-/// Runs a source as a worker does: what was polled has arrived before the next poll, unless the test holds it back.
+/// Runs a source connector like a worker. Polled records are marked as delivered before the next poll, unless <see cref="HoldsBack"/> is set.
 /// </summary>
 internal sealed class RunningSource(Func<SourceConnector> create, params (string Name, string Value)[] settings)
     : IConnectorContext, ISourceTaskContext, IAsyncDisposable
@@ -28,7 +28,7 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
 
     public List<SourceTask> Tasks { get; } = [];
 
-    /// <summary>Whether records arrive only with <see cref="ArriveAsync"/>.</summary>
+    /// <summary>Whether records are marked as delivered only when the test calls <see cref="ArriveAsync"/>.</summary>
     public bool HoldsBack { get; init; }
 
     public void Tell(string subject, string? sentence)
@@ -80,7 +80,7 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
         await StartAsync();
     }
 
-    /// <summary>Reads until there are so many records.</summary>
+    /// <summary>Polls until at least <paramref name="count"/> records have been read.</summary>
     public async Task<IReadOnlyList<SourceRecord>> ReadAsync(int count) =>
         await ReadUntilAsync(records => records.Count >= count);
 
@@ -88,7 +88,7 @@ internal sealed class RunningSource(Func<SourceConnector> create, params (string
     public Task<List<SourceRecord>> ReadUntilAsync(Func<List<SourceRecord>, bool> isDone) =>
         PollLoop.RunAsync(PollAsync, isDone, () => Reported.Values);
 
-    /// <summary>The next records of the source have arrived.</summary>
+    /// <summary>Marks the oldest <paramref name="count"/> in-flight records as delivered and stores their offsets.</summary>
     public async Task ArriveAsync(int count)
     {
         foreach (var group in _inFlight.Take(count).GroupBy(entry => entry.Task))

@@ -5,7 +5,7 @@ using Milena.Connectors.Tests.Jdbc;
 
 namespace Milena.Connectors.Tests.MySql;
 
-/// <summary>Incremental snapshots. <see cref="MySqlReplayTests"/> has them with random keys and changes.</summary>
+/// <summary>Tests incremental snapshots. <see cref="MySqlReplayTests"/> covers them with random keys and changes.</summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class AddedTableTests(DatabaseServers servers)
@@ -82,7 +82,7 @@ public sealed class AddedTableTests(DatabaseServers servers)
         await db.ExpectAsync("r 0|missed");
     }
 
-    /// <summary>Keys of letters that collations pad, ignore or expand, and of bytes that are no letters.</summary>
+    /// <summary>The keys contain characters that collations pad, ignore or expand, and bytes that aren't valid characters.</summary>
     [SkippableTheory]
     [InlineData("mariadb", "CHAR(4) COLLATE utf8mb4_unicode_nopad_ci")]
     [InlineData("mariadb", "CHAR(4) COLLATE latin1_nopad_bin")]

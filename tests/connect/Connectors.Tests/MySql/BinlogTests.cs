@@ -56,7 +56,7 @@ public sealed class BinlogTests(DatabaseServers servers)
 
         await db.RestartAsync(records[2].SourceOffset);
         await db.ExpectAsync(all[3..]);
-        // A delete counts as read only with its tombstone.
+        // A delete is repeated unless its tombstone was delivered too.
         await db.RestartAsync(records[4].SourceOffset);
         await db.ExpectAsync(all[4..]);
     }
@@ -112,7 +112,7 @@ public sealed class BinlogTests(DatabaseServers servers)
             "RENAME TABLE t TO gone, fresh TO t");
         db.Run("INSERT INTO t VALUES (9, 3, 'c')");
 
-        // The name has other rows now, so they are read too.
+        // The name t now refers to another table, so that table is snapshotted too.
         var swapped = (await db.ExpectAsync("c 9|3|c", "r 9|3|c"))[0];
         Assert.Equal(
             ["n", "id", "b"], swapped.ValueSchema!.FieldOf("after")!.Schema.Fields.Select(field => field.Name));
@@ -222,7 +222,7 @@ public sealed class BinlogTests(DatabaseServers servers)
     {
         await using var db = new CapturedServer(servers.Create(kind), "MINIMAL");
         await db.StartWithTableAsync();
-        // Only when changes come is it certain that the connector knows the table as it was before the statements.
+        // Wait for one change, to be sure that the connector has loaded the table definition before the statements run.
         db.Run("INSERT INTO t VALUES (1, 'a')");
         await db.ExpectAsync("c 1|a");
 
@@ -292,7 +292,7 @@ public sealed class BinlogTests(DatabaseServers servers)
         db.Set(("database.password", "wrong"));
         await db.RestartAsync();
         Assert.Contains("Access denied", await db.FailAsync());
-        // One server has no TLS, and the other has signed its certificate itself.
+        // One server has no TLS, and the other has a self-signed certificate.
         db.Set(("database.ssl.mode", "verify_ca"));
         await db.RestartAsync();
         Assert.Contains("TLS", await db.FailAsync());

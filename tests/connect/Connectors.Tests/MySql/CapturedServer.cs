@@ -31,7 +31,7 @@ internal sealed class CapturedServer : Capture
     /// <summary>The file and the position at which the log ends.</summary>
     public string[] End => Query(IsMariaDb ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS").Split(',');
 
-    /// <summary>The operation and the row, such as <c>c 1|apple</c>.</summary>
+    /// <summary>Formats a record as its operation and row, such as <c>c 1|apple</c>.</summary>
     public static string Show(SourceRecord record) => record.Value switch
     {
         Struct marker when marker.Schema.FieldOf("op") is null => $"{marker["status"]} {marker["event_count"]}",
@@ -59,7 +59,7 @@ internal sealed class CapturedServer : Capture
         return records;
     }
 
-    /// <summary>Reads up to a record, and shows all that have come. It needs <c>max.batch.size=1</c>.</summary>
+    /// <summary>Reads and formats all records up to and including <paramref name="last"/>. Requires <c>max.batch.size=1</c>.</summary>
     public async Task<List<string>> ReadUntilAsync(string last)
     {
         var shown = new List<string>();

@@ -13,11 +13,11 @@ public sealed class MySqlCertificateTests
     {
         Skip.IfNot(TestProfile.IsNightly, "it starts a server of its own; PROFILE=nightly has it");
         using var certificates = new TestCertificates();
-        using var ofServer = certificates.Issue("CN=server", host: "elsewhere");
-        using var ofClient = certificates.Issue("CN=client");
-        var pem = certificates.Write("server.pem", TestCertificates.PemOf(ofServer));
+        using var serverCertificate = certificates.Issue("CN=server", host: "elsewhere");
+        using var clientCertificate = certificates.Issue("CN=client");
+        var pem = certificates.Write("server.pem", TestCertificates.PemOf(serverCertificate));
         var store = Path.Combine(certificates.Folder, "client.p12");
-        await File.WriteAllBytesAsync(store, ofClient.Export(X509ContentType.Pkcs12, TestCertificates.Password));
+        await File.WriteAllBytesAsync(store, clientCertificate.Export(X509ContentType.Pkcs12, TestCertificates.Password));
         using var server =
             new MySqlServer(kind, $"--ssl-ca={certificates.Authority}", $"--ssl-cert={pem}", $"--ssl-key={pem}");
         await using var db = new CapturedServer(

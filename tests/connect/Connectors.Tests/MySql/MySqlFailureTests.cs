@@ -78,7 +78,7 @@ public sealed class MySqlFailureTests
         db.Run(rotates ? "FLUSH BINARY LOGS" : "DO 0", "INSERT INTO t VALUES (1, 'a')");
         await db.ExpectAsync("c 1|a");
         await db.DisposeAsync();
-        // The server keeps the time of a file in seconds.
+        // Binlog file timestamps have a resolution of one second.
         var now = db.Query("SELECT UNIX_TIMESTAMP()");
         Wait.Until(() => db.Query("SELECT UNIX_TIMESTAMP()") != now, () => "the next second");
         db.Run((db.IsMariaDb ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS") + to, "DELETE FROM t");

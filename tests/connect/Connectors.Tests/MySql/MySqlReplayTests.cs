@@ -5,8 +5,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.MySql;
 
 /// <summary>
-/// Random tables, changes and definitions, during and after the snapshot, with kills. Replaying the topics must give
-/// the tables.
+/// Runs random DML and DDL during and after the snapshot, and kills the task at random. Replaying the topics must reproduce the tables.
 /// </summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
@@ -58,7 +57,7 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
         await using var writer = await db.OpenAsync();
         var driver = new KillDriver(db, random, isExactlyOnce: !logsColumns || random.Next(2) == 0);
         var tables = new List<RandomTable>();
-        var names = 0;
+        var nameCounter = 0;
         var isStarted = false;
         await RunAsync(
             $"USE {db.Name}", "SET sql_mode = 'ALLOW_INVALID_DATES'", "CREATE TABLE t0 (uid INT PRIMARY KEY)");
@@ -75,19 +74,19 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
             switch (random.Next(12))
             {
                 case 0 or 1:
-                    await BeforeDefinitionAsync();
+                    await PrepareForDdlAsync();
                     await RunAsync(table.Alter());
                     break;
                 case 2:
-                    await BeforeDefinitionAsync();
+                    await PrepareForDdlAsync();
                     if (random.Next(2) == 0)
                     {
                         await CreateAsync("t");
                     }
                     else
                     {
-                        names++;
-                        await RunAsync(table.Rename($"t{names}"));
+                        nameCounter++;
+                        await RunAsync(table.Rename($"t{nameCounter}"));
                     }
 
                     break;
@@ -138,7 +137,7 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
         }
 
         await driver.PollUntilEqualAsync(FindDifferences);
-        // Nothing that is still to come may undo that.
+        // The topics must still match after all remaining records have been read.
         await CatchUpAsync();
         Assert.Empty(FindDifferences());
 
@@ -149,7 +148,7 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
         {
             foreach (var statement in statements)
             {
-                // A definition may wait for the lock of a snapshot, which goes on only while the task is polled.
+                // DDL may block on the snapshot's lock, and the snapshot only advances while the task is polled.
                 var running = writer.QueryAsync(statement, default);
                 await Task.WhenAny(running, Task.Delay(200));
                 while (isStarted && !running.IsCompleted)
@@ -163,18 +162,18 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
 
         async Task CreateAsync(string prefix)
         {
-            tables.Add(new RandomTable($"{prefix}{++names}", random, db.IsMariaDb));
+            tables.Add(new RandomTable($"{prefix}{++nameCounter}", random, db.IsMariaDb));
             await RunAsync(tables[^1].Create(), tables[^1].Insert(random.Next(1, 60)));
         }
 
         async Task CatchUpAsync()
         {
-            names++;
-            var uid = $"{-names}";
+            nameCounter++;
+            var uid = $"{-nameCounter}";
             await RunAsync($"INSERT INTO t0 VALUES ({uid})");
             await driver.PollUntilAsync(() => driver.Topics.RowsOf($"shop.{db.Name}.t0").Any(row => row["uid"] == uid));
         }
 
-        Task BeforeDefinitionAsync() => logsColumns ? Task.CompletedTask : CatchUpAsync();
+        Task PrepareForDdlAsync() => logsColumns ? Task.CompletedTask : CatchUpAsync();
     }
 }

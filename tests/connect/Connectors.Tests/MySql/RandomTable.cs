@@ -4,13 +4,12 @@ using System.Text;
 namespace Milena.Connectors.Tests.MySql;
 
 /// <summary>
-/// A table with random columns, key and indexes, and random statements on it. The column <c>uid</c> tells its rows
-/// apart.
+/// Generates a table with random columns, key and indexes, and random statements for it. The <c>uid</c> column identifies each row.
 /// </summary>
 internal sealed class RandomTable
 {
     /// <summary>
-    /// The type, its values in SQL, and the expression for the text that a record has of the column $.
+    /// Column types, each with sample SQL values and an expression that formats the column (<c>$</c>) as it appears in a record.
     /// </summary>
     private static readonly (string Type, string[] Values, string Shown)[] Types =
     [
@@ -36,7 +35,7 @@ internal sealed class RandomTable
     ];
 
     /// <summary>
-    /// The columns of a key, its constraint, and its values for a number. Their order differs from that of the numbers.
+    /// Key definitions, each with a function that maps a number to key values. The keys sort differently from the numbers.
     /// </summary>
     private static readonly (string Columns, string Constraint, Func<int, (string, string)> Values)[] Keys =
     [
@@ -100,7 +99,7 @@ internal sealed class RandomTable
         return text.ToString();
     }
 
-    /// <summary>Rows that it names may be gone, or were never committed. Then it changes nothing.</summary>
+    /// <summary>Returns a random DML statement. It has no effect if its target rows were deleted or never committed.</summary>
     public string Change()
     {
         var uid = _rows.Count == 0 ? 0 : _rows[_random.Next(_rows.Count)];
@@ -115,7 +114,7 @@ internal sealed class RandomTable
         };
     }
 
-    /// <summary>Statements that keep the values of the rows, or whose effect has records.</summary>
+    /// <summary>Returns random DDL that either preserves row values or produces change records.</summary>
     public string[] Alter()
     {
         var index = _random.Next(_columns.Count);

@@ -2,7 +2,7 @@ using Milena.Connectors.Tests.Jdbc;
 
 namespace Milena.Connectors.Tests.MySql;
 
-/// <summary>Changes for which the log has no rows stop the task, or stand in its status.</summary>
+/// <summary>Changes without row events in the binlog must fail the task or be reported in its status.</summary>
 [Collection(DatabaseServers.Name)]
 [Trait("Set", "Full")]
 public sealed class UnloggedChangeTests(DatabaseServers servers)

@@ -62,7 +62,7 @@ public sealed class ClickHouseOutageTests(ClickHouseProcess server) : IClassFixt
     }
 
     /// <remarks>
-    /// Debian's server has neither the limit of partitions nor tokens, so a mock stands for newer ones.
+    /// Uses a mock, because Debian's ClickHouse is too old to have the partition limit or deduplication tokens.
     /// </remarks>
     [Fact]
     public async Task A_batch_with_too_many_partitions_is_halved_and_a_part_without_a_response_keeps_its_token()

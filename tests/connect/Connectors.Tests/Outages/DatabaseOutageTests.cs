@@ -35,7 +35,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
             seed);
     }
 
-    /// <remarks>A rollback leaves the rows that such a table has taken before the bad one.</remarks>
+    /// <remarks>In a non-transactional table, a rollback doesn't remove the rows inserted before the bad one.</remarks>
     [SkippableTheory]
     [InlineData("mariadb", "MyISAM")]
     [InlineData("mariadb", "Aria")]
@@ -175,7 +175,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
 
         private readonly FaultyLink _link;
 
-        // The user root may write to a server that is read-only.
+        // Connect as another user, because root can write even to a read-only server.
         public MySql(TestDatabase database, FaultyLink link, (string, string) setting)
             : base(
                 database, Through(link, database).Replace("user=root", "user=sink", StringComparison.Ordinal), setting)
@@ -207,7 +207,7 @@ public sealed class DatabaseOutageTests(DatabaseServers servers)
         {
             Outage.ReadOnly => new ActiveOutage(() => Task.CompletedTask, [("connection.url", $"{Url}?mode=ro")]),
 
-            // A table that has no row numbers left gives the error of a full disk.
+            // SQLite reports a full disk when a table runs out of row IDs.
             Outage.Full =>
                 Run($"UPDATE sqlite_sequence SET seq = {long.MaxValue}", "UPDATE sqlite_sequence SET seq = 0"),
             Outage.Slow => LockDatabase(),

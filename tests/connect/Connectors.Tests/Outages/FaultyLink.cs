@@ -5,8 +5,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Outages;
 
 /// <summary>
-/// A TCP proxy in front of a server on this machine. It makes the server gone or silent for one client, and for no
-/// other test.
+/// A TCP proxy that makes a local server appear down or unresponsive to one client, without affecting other tests.
 /// </summary>
 internal sealed class FaultyLink : IDisposable
 {
@@ -44,8 +43,7 @@ internal sealed class FaultyLink : IDisposable
     }
 
     /// <summary>
-    /// Closes the connections that wait to be accepted, so that no request is forwarded after its client has given it
-    /// up.
+    /// Ends the outage. Drains the accept backlog first, so that requests the client has abandoned aren't forwarded.
     /// </summary>
     private async Task EndAsync()
     {

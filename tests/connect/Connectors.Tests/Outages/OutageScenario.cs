@@ -5,8 +5,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Outages;
 
 /// <summary>
-/// Puts good and bad records before, during and after an outage. It retries and restarts the task as a tolerant worker
-/// does.
+/// Sends good and bad records to a sink before, during and after an outage. Retries and restarts the task like a worker that tolerates errors.
 /// </summary>
 internal sealed class OutageScenario(SinkTarget target)
 {
@@ -82,7 +81,7 @@ internal sealed class OutageScenario(SinkTarget target)
         }
     }
 
-    /// <returns>The error; null if the records are taken.</returns>
+    /// <returns>The error, or null if the sink accepted the records.</returns>
     private async Task<ConnectException?> TryPutAsync()
     {
         _sink ??= await RunningSink.StartUncheckedAsync(

@@ -7,7 +7,7 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.Outages;
 
-/// <summary>The sinks whose servers are mocks.</summary>
+/// <summary>Outage tests for the sinks that run against mock servers.</summary>
 [Trait("Set", "Full")]
 public sealed class ServiceOutageTests
 {

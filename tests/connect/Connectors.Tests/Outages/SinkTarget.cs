@@ -2,7 +2,7 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors.Tests.Outages;
 
-/// <summary>A state in which a server takes no record.</summary>
+/// <summary>The reason why a server can't accept any records.</summary>
 public enum Outage
 {
     ReadOnly,
@@ -16,7 +16,7 @@ public enum Outage
 
 /// <param name="EndAsync">Makes the server work again.</param>
 /// <param name="Settings">
-/// For an outage that needs a task with other settings, such as a short timeout, or a new connection.
+/// If not null, the task is restarted with these overrides, for example to get a short timeout or a new connection.
 /// </param>
 internal sealed record ActiveOutage(Func<Task> EndAsync, (string Name, string Value)[]? Settings = null)
 {
@@ -37,7 +37,7 @@ internal abstract class SinkTarget
     public abstract IEnumerable<(string Name, string Value)> Settings { get; }
 
     /// <summary>
-    /// A record whose id is its offset. The server does not take a bad one: its <c>number</c> is a text.
+    /// Creates a record whose ID equals its offset. A bad record has a string in <c>number</c>, which the server rejects.
     /// </summary>
     public virtual SinkRecord Record(int id, bool isBad) => new(
         new RecordOrigin("orders", 0, id),
@@ -49,7 +49,7 @@ internal abstract class SinkTarget
 
     public abstract Task<ActiveOutage> BeginAsync(Outage outage);
 
-    /// <summary>The ids that the server has, each as often as it has it.</summary>
+    /// <summary>Reads the IDs stored on the server, including duplicates.</summary>
     /// <param name="last">The id that was written last.</param>
     public abstract Task<IEnumerable<int>> ReadIdsAsync(int last);
 }

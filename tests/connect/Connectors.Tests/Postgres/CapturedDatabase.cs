@@ -9,7 +9,7 @@ namespace Milena.Connectors.Tests.Postgres;
 /// <summary>A connector for a new database of PostgreSQL.</summary>
 internal sealed class CapturedDatabase : Capture
 {
-    /// <summary>A second connector for the same database, with the same settings but for these.</summary>
+    /// <summary>Creates a second connector for the same database, overriding the given settings.</summary>
     public CapturedDatabase(CapturedDatabase first, params (string Name, string Value)[] settings)
         : base(first.Database)
     {
@@ -36,8 +36,7 @@ internal sealed class CapturedDatabase : Capture
     public string Slot { get; }
 
     /// <summary>
-    /// Polls until the server sends changes. A slot is active earlier, while it is created, and misses what is
-    /// committed then.
+    /// Polls until the server is streaming changes. Waiting for an active slot isn't enough: a slot is already active while it's being created, and misses commits made during that time.
     /// </summary>
     public Task WaitForStreamingAsync() => WaitForAsync(
         $"SELECT state FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = '{Slot}'",
@@ -59,7 +58,7 @@ internal sealed class CapturedDatabase : Capture
         command.ExecuteNonQuery();
     }
 
-    /// <summary>Stops the connector and drops its slot, of which the server has only so many.</summary>
+    /// <summary>Stops the connector and drops its replication slot, because the server has a limited number of slots.</summary>
     public async Task DropSlotAsync()
     {
         await DisposeAsync();

@@ -39,7 +39,7 @@ public sealed class IncrementalSnapshotTests(DatabaseServers servers)
         Assert.True(
             driver.Records.FindIndex(record => record.Topic == "shop.public.t")
                 < driver.Records.IndexOf(GetSnapshotRecords(driver)[^1]));
-        // No record of a key is older than the one before it.
+        // For each key, row versions never go backward.
         Assert.All(
             driver.Records.Where(record => record.Topic == "shop.public.later")
                 .Select(record => (Struct)((Struct)record.Value!)["after"]!)

@@ -99,7 +99,7 @@ public sealed class PostgresReplayTests(DatabaseServers servers, ITestOutputHelp
             }
         }
 
-        // The change of a list counts from the next kill.
+        // A change to the exclude list takes effect after the next kill.
         void CaptureNext()
         {
             if (waiting.TryPeek(out var next)

@@ -102,7 +102,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         database.Run("CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (0)");
         await database.StartAsync();
         await database.WaitForStreamingAsync();
-        // One statement writes several rows at one place of the log.
+        // One statement writes several rows at the same WAL position.
         database.Run("INSERT INTO t SELECT generate_series(1, 5)", "INSERT INTO t VALUES (6)");
         var arrived = await database.ReadAsync(3);
         await database.ReadAsync(2, arrive: false);
@@ -135,7 +135,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await database.WaitForAsync(
             string.Format(null, isConfirmed, database.Query("SELECT pg_current_wal_lsn()::text")), "True");
 
-        // Its position is ahead of the last row then, and that counts as nothing missed.
+        // The slot is now ahead of the last row. This must not be reported as missed changes.
         await database.RestartAsync();
         database.Run("INSERT INTO t VALUES (4)");
         Assert.Equal(4, IdOf((await database.ReadAsync(1))[0]));

@@ -3,7 +3,7 @@ using Npgsql;
 namespace Milena.Connectors.Tests.Postgres;
 
 /// <summary>An application that creates, changes and migrates random tables.</summary>
-/// <remarks>The column <c>row_id</c> tells rows apart.</remarks>
+/// <remarks>The <c>row_id</c> column identifies each row.</remarks>
 internal sealed class RandomTables : IDisposable
 {
     /// <summary>The key's columns, and their values for a number <c>x</c>.</summary>
@@ -38,11 +38,11 @@ internal sealed class RandomTables : IDisposable
         CapturedDatabase.Run(_slow, "SET lock_timeout = 20");
     }
 
-    /// <summary>What has run, for the message of a failure.</summary>
+    /// <summary>The executed statements, printed when a test fails.</summary>
     public List<string> Log { get; } = [];
 
     /// <summary>Creates a table with rows, perhaps with partitions or a child.</summary>
-    /// <returns>Its name, which has the same number as the names of those.</returns>
+    /// <returns>The table's name, which is also the prefix of its partition and child names.</returns>
     public string Create()
     {
         var name = $"t{++_names}";
@@ -99,7 +99,7 @@ internal sealed class RandomTables : IDisposable
     {
         var table = _tables[_random.Next(_tables.Count)];
         var name = table.Name;
-        var fresh = $"c{++_names}";
+        var newColumn = $"c{++_names}";
         switch (_random.Next(12))
         {
             case 0:
@@ -113,17 +113,17 @@ internal sealed class RandomTables : IDisposable
                 Try($"TRUNCATE {name}; {BuildInsert(table, name, 0, 30)}");
                 break;
             case 3 when Try(
-                $"ALTER TABLE {name} ADD {fresh} INT NOT NULL DEFAULT {(_random.Next(2) == 0 ? "7" : "random() * 100")}"):
-                table.Added.Push(fresh);
+                $"ALTER TABLE {name} ADD {newColumn} INT NOT NULL DEFAULT {(_random.Next(2) == 0 ? "7" : "random() * 100")}"):
+                table.Added.Push(newColumn);
                 break;
             case 4 when table.Added.TryPeek(out var added) && Try($"ALTER TABLE {name} DROP {added}"):
                 table.Added.Pop();
                 break;
-            case 5 when Try($"ALTER TABLE {name} RENAME {table.Number} TO {fresh}"):
-                table.Number = fresh;
+            case 5 when Try($"ALTER TABLE {name} RENAME {table.Number} TO {newColumn}"):
+                table.Number = newColumn;
                 break;
-            case 6 when Try($"ALTER TABLE {name} RENAME {table.KeyNames[0]} TO k{fresh}"):
-                table.KeyNames[0] = $"k{fresh}";
+            case 6 when Try($"ALTER TABLE {name} RENAME {table.KeyNames[0]} TO k{newColumn}"):
+                table.KeyNames[0] = $"k{newColumn}";
                 break;
             case 7 when Try($"ALTER TABLE {name} RENAME TO {name}_{_names}"):
                 table.Name = $"{name}_{_names}";
@@ -147,8 +147,8 @@ internal sealed class RandomTables : IDisposable
         }
     }
 
-    /// <summary>Runs a statement that may meet a lock or a key that exists, as an application would.</summary>
-    /// <returns>Whether it has run.</returns>
+    /// <summary>Runs a statement, and rolls back on a lock timeout, cancellation or duplicate key.</summary>
+    /// <returns>Whether the statement succeeded.</returns>
     public bool Try(string statement, NpgsqlConnection? connection = null)
     {
         try
@@ -169,7 +169,7 @@ internal sealed class RandomTables : IDisposable
     /// <summary>The current name of a table of <see cref="Create"/>; null if it was dropped.</summary>
     public string? FindName(string created) => _tables.Find(table => table.Name.Split('_')[0] == created)?.Name;
 
-    /// <summary>The rows of a table without the key, whose values have other forms in records.</summary>
+    /// <summary>Reads a table's rows. Omits the key columns, because records format their values differently.</summary>
     public List<Dictionary<string, string>> Read(string from)
     {
         using var command = new NpgsqlCommand($"SELECT * FROM {from}", _connection) { AllResultTypesAreUnknown = true };
@@ -194,14 +194,14 @@ internal sealed class RandomTables : IDisposable
     {
         var table = _tables[_random.Next(_tables.Count)];
         var name = table.Name;
-        var some = $"row_id % 11 = {_random.Next(11)}";
+        var rowFilter = $"row_id % 11 = {_random.Next(11)}";
         return _random.Next(6) switch
         {
             0 => BuildInsert(table, name, _random.Next(150), _random.Next(1, 12)),
-            1 => $"DELETE FROM {name} WHERE {some}",
-            2 => $"UPDATE {name} SET large = {Large} WHERE {some}",
+            1 => $"DELETE FROM {name} WHERE {rowFilter}",
+            2 => $"UPDATE {name} SET large = {Large} WHERE {rowFilter}",
             3 => $"UPDATE {name} SET ({string.Join(", ", table.KeyNames)}) = (SELECT {table.Values} FROM (SELECT {_random.Next(400)} AS x) s) "
-                + $"WHERE row_id = (SELECT min(row_id) FROM {name} WHERE {some})",
+                + $"WHERE row_id = (SELECT min(row_id) FROM {name} WHERE {rowFilter})",
             _ => $"UPDATE {name} SET {table.Number} = {_random.Next(1000)} WHERE row_id % 3 = {_random.Next(3)}",
         };
     }
