@@ -7,7 +7,7 @@ using Milena.ObjectStorage;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Stores that check what s3rver does not: checksums, and the region in the signature.</summary>
+/// <summary>Uses mock stores to verify checksums and the signing region, which s3rver doesn't check.</summary>
 public sealed class ChecksumAndRegionTests
 {
     [Theory]

@@ -7,8 +7,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>
-/// Stands before an object store and injects failures. It also keeps the list of unfinished uploads, which s3rver does
-/// not have.
+/// A proxy for an object store that injects failures. It also tracks unfinished uploads, which s3rver doesn't list.
 /// </summary>
 internal sealed class FaultyStore : IAsyncDisposable
 {
@@ -21,11 +20,11 @@ internal sealed class FaultyStore : IAsyncDisposable
     public string Url => _server.Address.GetLeftPart(UriPartial.Authority);
 
     /// <summary>
-    /// Asked for each request, by method and path with its query. A response is sent instead of the store's.
+    /// Called with each request's method and path, including the query. A non-null result is sent as an error instead of forwarding the request.
     /// </summary>
     public Func<string, string, (int Status, string Code)?> Fault { get; set; } = (_, _) => null;
 
-    /// <summary>Awaited before each request goes on.</summary>
+    /// <summary>Requests are held until this task completes.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
 
     public ConcurrentQueue<string> Requests { get; } = [];
@@ -33,10 +32,10 @@ internal sealed class FaultyStore : IAsyncDisposable
     /// <summary>Headers of requests, by their method and path.</summary>
     public ConcurrentDictionary<string, IReadOnlyDictionary<string, string>> Headers { get; } = [];
 
-    /// <summary>Texts of requests for tags, by their path.</summary>
+    /// <summary>The bodies of tagging requests, by path.</summary>
     public ConcurrentDictionary<string, string> Tags { get; } = [];
 
-    /// <summary>Keys by the ids of uploads that were begun, and neither completed nor aborted.</summary>
+    /// <summary>The object keys of uploads that were neither completed nor aborted, by upload ID.</summary>
     public ConcurrentDictionary<string, string> Unfinished { get; } = [];
 
     public static async Task<FaultyStore> StartAsync(string target)
@@ -121,7 +120,7 @@ internal sealed class FaultyStore : IAsyncDisposable
         foreach (var (name, value) in context.Request.Headers.Where(
             header => header.Key is not ("Expect" or "Connection" or "Content-Length")))
         {
-            // The signature covers them, the host's name too.
+            // Forward the headers unchanged, including Host, because the signature covers them.
             if (!request.Headers.TryAddWithoutValidation(name, $"{value}"))
             {
                 request.Content.Headers.TryAddWithoutValidation(name, $"{value}");

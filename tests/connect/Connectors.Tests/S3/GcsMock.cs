@@ -37,10 +37,10 @@ internal sealed class GcsMock
 
     public Dictionary<string, (string Name, MemoryStream Bytes)> Uploads { get; } = [];
 
-    /// <summary>The most bytes that are kept of a part. Google may keep less than it was sent.</summary>
+    /// <summary>The maximum number of bytes persisted per part. GCS may persist fewer bytes than it receives.</summary>
     public int MaxKept { get; set; } = int.MaxValue;
 
-    /// <summary>As some stores with the protocol of S3 do.</summary>
+    /// <summary>Whether to ignore write preconditions, as some S3-compatible stores do.</summary>
     public bool IgnoresConditions { get; set; }
 
     /// <summary>Sees each request after it has been carried out, and may replace its response.</summary>
@@ -163,7 +163,7 @@ internal sealed class GcsMock
         var page = _objects
             .Where(pair => pair.Key.StartsWith(request.Query("prefix") ?? "", StringComparison.Ordinal)
                 && string.CompareOrdinal(pair.Key, request.Query("pageToken")) > 0)
-            // Its clock moves by a second with each object.
+            // The mock's clock advances by one second per stored object.
             .Select(
                 pair => new
                 {

@@ -9,7 +9,7 @@ using Parquet;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Reads a table as a query engine does, from its hint on, with Apache's Avro library.</summary>
+/// <summary>Reads an Iceberg table like a query engine, starting from its version hint. Uses Apache's Avro library.</summary>
 internal sealed class IcebergReader(Bucket bucket, string table = "orders")
 {
     private static readonly string? Python = Environment.GetEnvironmentVariable("ICEBERG_PYTHON");
@@ -58,7 +58,7 @@ internal sealed class IcebergReader(Bucket bucket, string table = "orders")
         (await MetadataAsync())["schemas"]!.AsArray()[^1]!["fields"]!.AsArray()
         .Select(node => $"{node!["name"]} {(node["type"] as JsonObject)?["type"] ?? node["type"]}"));
 
-    /// <param name="snapshot">Among those that the table lists.</param>
+    /// <param name="snapshot">An index into the table's snapshot list.</param>
     public async Task<List<GenericRecord>> ManifestsAsync(Index snapshot) =>
         await ReadAvroAsync((string)(await MetadataAsync())["snapshots"]!.AsArray()[snapshot]!["manifest-list"]!, null);
 

@@ -11,7 +11,7 @@ using Parquet;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>
-/// A record with awkward names and values is rejected, or every reader finds it in the table as it was.
+/// Checks that a record with unusual names and values is either rejected or read back unchanged by every reader.
 /// </summary>
 [Collection(TestStores.Name)]
 [Trait("Set", "Full")]
@@ -24,7 +24,7 @@ public sealed class IcebergRoundTripTests(TestStores stores)
         {
             var store = await stores.CreateAsync(new GcsMock());
             using var bucket = store.Open("");
-            // The source's reader, which stands in for an engine here, reads no microseconds.
+            // This test reads with the source connector's Parquet reader, which doesn't support microseconds.
             var expected = await WriteAsync(store, seed, 40, hasTimes: false);
             var table = new IcebergReader(bucket);
             var rows = new List<string>();
@@ -214,7 +214,7 @@ public sealed class IcebergRoundTripTests(TestStores stores)
         }
     }
 
-    /// <summary>Begins the table as the releases did whose files have no field ids.</summary>
+    /// <summary>Creates the table with a data file that has no field IDs, as earlier releases did.</summary>
     private static async Task<string> AddFileWithoutIdsAsync(TestStore store, Bucket bucket)
     {
         var inner = Schema.OfStruct(null, new Field("Old", Schema.OfArray(Schema.Int64)));

@@ -46,15 +46,14 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     }
 
     /// <summary>
-    /// The store carries out the request, and the task does not learn it. It then dies, or tries again.
+    /// The store applies a write, but the task sees an error. The task is then either replaced or retried.
     /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_task_that_loses_the_response_to_any_write_of_two_tables_adds_each_record_once(bool dies)
     {
-        // After the probe of the store: for the columns of each table a list, a version and the hint; two objects; and
-        // then for each table a manifest, a list, a version and the hint.
+        // 16 writes follow the store probe: 3 per table for its columns (manifest list, version, hint), 2 data files, and 4 per table for the commit (manifest, manifest list, version, hint).
         foreach (var lost in TestProfile.IsNightly ? Enumerable.Range(1, 16) : [2, 11])
         {
             var folder = ("milena.iceberg.dir", $"{lost}/iceberg");
@@ -99,7 +98,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
         })));
 
         Assert.Equal(Ids(24), await Table.IdsAsync());
-        // For the columns a version and a list; for each other commit a manifest too; and the hint.
+        // 2 files for the columns (version, manifest list), 3 for each of the 12 commits (also a manifest), and the version hint.
         Assert.Equal(2 + (12 * 3) + 1, (await _bucket.ListAsync("iceberg/", () => { }, default)).Count);
     }
 
@@ -158,6 +157,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     [Fact]
     public async Task A_whole_number_is_never_rounded_to_fit_a_column_of_fractions()
     {
+        // The smallest positive integer that a double can't represent exactly.
         const long Odd = (1L << 53) + 1;
         await using var sink = await StartAsync(3);
 
@@ -303,7 +303,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
             var records = RecordsOf(partition, Each);
             for (var run = 0; ; run++)
             {
-                // Odd runs cut other objects, and may leave the last record waiting.
+                // Odd runs use a different flush size, and may leave the last record unflushed.
                 await using var sink =
                     await StartAsync(1 + (run % 2), ("tasks.max", $"{Tasks}"), ("milena.iceberg.kept.versions", "100"));
                 var failure = await Record.ExceptionAsync(() => sink.PutAsync(records));
@@ -326,7 +326,7 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
 
     private static IEnumerable<long> Ids(int count) => Enumerable.Range(0, count).Select(id => (long)id);
 
-    /// <summary>Their ids differ from those of the other partitions.</summary>
+    /// <summary>Creates records for a partition, with IDs that are unique across partitions.</summary>
     private static List<SinkRecord> RecordsOf(int partition, int count) =>
     [
         .. Records.Range(partition * count, count)

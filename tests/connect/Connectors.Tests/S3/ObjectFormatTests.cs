@@ -92,7 +92,7 @@ public sealed class ObjectFormatTests(TestStores stores)
         Assert.Equal(new DateTime(2026, 5, 1, 12, 0, 0), rows[0]["seen"]);
         Assert.Equal(new DateTime(1990, 2, 3), rows[0]["born"]);
         Assert.Equal("London", ((IDictionary<string, object>)rows[0]["home"]!)["city"]);
-        // The reader leaves out what is null in a list.
+        // The reader omits null list elements.
         Assert.Equal(["a"], ((IEnumerable)rows[0]["tags"]!).Cast<object>().Select(tag => tag.ToString()));
         Assert.Equal(["Paris", "Rome"],
             ((IEnumerable)rows[0]["others"]!)
@@ -132,8 +132,8 @@ public sealed class ObjectFormatTests(TestStores stores)
     [SkippableFact]
     public async Task Parquet_takes_the_end_of_a_day_and_rejects_a_date_after_year_9999()
     {
-        // A default is the value of a field that has none.
-        static SinkRecord Far(long offset, Schema type, int number)
+        // The field is left unset, so the schema's default supplies the value.
+        static SinkRecord CreateRecord(long offset, Schema type, int number)
         {
             var schema = Schema.OfStruct("Far", new Field("at", type.WithDefault(number)));
             return Records.Of(offset, schema, new Struct(schema));
@@ -141,7 +141,7 @@ public sealed class ObjectFormatTests(TestStores stores)
 
         using var bucket = await stores.CreateBucketAsync();
         await using var sink = await TestSink.StartAsync(bucket, ("flush.size", "1"), ("format.class", Parquet));
-        await sink.PutAsync(Far(0, LogicalTypes.DateSchema, 6_585_322), Far(1, LogicalTypes.TimeSchema, 86_400_000));
+        await sink.PutAsync(CreateRecord(0, LogicalTypes.DateSchema, 6_585_322), CreateRecord(1, LogicalTypes.TimeSchema, 86_400_000));
         Assert.Matches("20000-01-01.*Avro", Assert.Single(sink.Rejected).Cause);
         Assert.EndsWith(
             "+0000000001.snappy.parquet", Assert.Single(await bucket.KeysAsync()), StringComparison.Ordinal);
@@ -304,7 +304,7 @@ public sealed class ObjectFormatTests(TestStores stores)
         return [.. result.Data.Select(row => row.ToDictionary(pair => pair.Key, pair => (object?)pair.Value))];
     }
 
-    /// <summary>Apache's library has it in another package.</summary>
+    /// <summary>A Snappy decoder for Avro. Apache ships its own in a separate package.</summary>
     private sealed class SnappyCodec : Codec
     {
         public override byte[] Compress(byte[] uncompressedData) => throw new NotSupportedException();

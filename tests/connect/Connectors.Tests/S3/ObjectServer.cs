@@ -7,7 +7,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>
-/// An object store of this machine: MinIO where <c>TEST_SERVERS</c> has it, and otherwise s3rver of npm.
+/// A local object store: MinIO if it's installed in <c>TEST_SERVERS</c>, otherwise s3rver from npm.
 /// </summary>
 /// <remarks>With neither MinIO nor npm its tests are skipped, and with <c>CI</c> set they fail.</remarks>
 public sealed class ObjectServer : IDisposable
@@ -15,7 +15,7 @@ public sealed class ObjectServer : IDisposable
     private static readonly string? Minio = ServerProcess.FindInstalled("minio");
 
     /// <summary>
-    /// Once for all classes, which run side by side: two installations into one folder disturb each other.
+    /// The path of s3rver. It's installed once for all test classes, because concurrent installations into one folder conflict.
     /// </summary>
     private static readonly Lazy<string> Program =
         new(() => Path.Combine(Install("s3rver", "3.7.1"), "bin", "s3rver.js"));
@@ -24,7 +24,7 @@ public sealed class ObjectServer : IDisposable
 
     public ObjectServer()
     {
-        // Amazon's client would otherwise ask the network for what tests give it.
+        // Keep the AWS SDK from querying EC2 instance metadata for settings that the tests provide.
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true");
     }
 
@@ -62,7 +62,7 @@ public sealed class ObjectServer : IDisposable
         return new TestBucket(client, name, Url);
     }
 
-    /// <summary>Ends the server. What it has stays for <see cref="StartAgain"/>.</summary>
+    /// <summary>Kills the server. Its data is kept for <see cref="StartAgain"/>.</summary>
     public void Kill() => _server.Kill();
 
     public void StartAgain()
@@ -70,7 +70,7 @@ public sealed class ObjectServer : IDisposable
         var data = Directory.CreateDirectory(Path.Combine(_server.Folder, "data")).FullName;
         if (Minio is null)
         {
-            // It makes the tokens for further pages of a list with a cipher that OpenSSL counts as legacy.
+            // s3rver creates continuation tokens with a cipher that needs OpenSSL's legacy provider.
             _server.Start(
                 [
                     "node", "--openssl-legacy-provider", Program.Value, "-d", data, "-a", "127.0.0.1", "-p", $"{Port}",
@@ -102,7 +102,7 @@ public sealed class ObjectServer : IDisposable
         Assert.True(hasNode || Environment.GetEnvironmentVariable("CI") is null, "npm is missing.");
         Skip.IfNot(hasNode, "npm is missing: install Node.js");
         var folder = Path.Combine(Path.GetTempPath(), $"milena-{package}-{version}");
-        // Test projects run side by side, too.
+        // Use a file lock, because test projects also run in parallel.
         FileStream? lockFile = null;
         Wait.Until(() => TryLock($"{folder}.lock", out lockFile), () => $"no other process installs {package}");
         using var held = lockFile;

@@ -36,7 +36,7 @@ public sealed class ObjectSinkTests(TestStores stores)
         {
             await first.PutAsync(Records.Range(0, 15));
             committed = await first.CommitAsync(15);
-            // These two objects are written, and nothing is committed any more.
+            // Write two more objects without committing their offsets.
             await first.PutAsync(Records.Range(15, 18));
         }
 
@@ -105,9 +105,9 @@ public sealed class ObjectSinkTests(TestStores stores)
             store.Fault = (method, _) =>
                 method == "PUT" && faults.TryDequeue(out var fails) && fails ? (500, "InternalError") : null;
             var next = committed;
-            var death = random.Next(1, 12);
+            var putsBeforeCrash = random.Next(1, 12);
             var records = Array.Empty<SinkRecord>();
-            for (var i = 0; i < death && next < Count; i++)
+            for (var i = 0; i < putsBeforeCrash && next < Count; i++)
             {
                 if (records.Length == 0)
                 {

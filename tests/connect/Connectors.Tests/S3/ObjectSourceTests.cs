@@ -97,7 +97,7 @@ public sealed class ObjectSourceTests(TestStores stores)
     public async Task Each_record_comes_once_and_in_order_however_often_tasks_die(string kind)
     {
         var store = await stores.CreateAsync(kind);
-        // Without zeros in front, names do not sort as offsets do.
+        // Without zero padding, object names don't sort in offset order.
         await using var sink = await store.StartSinkAsync(("flush.size", "4"), ("filename.offset.zero.pad.width", "0"));
         var source = new TestSource(store);
         var read = new List<long>();

@@ -14,7 +14,7 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
         "<b>", "[0]", new('w', 300),
     ];
 
-    /// <summary>Some of these fit into no table, and others do not fit into the same one.</summary>
+    /// <summary>Field names that are invalid in any table, or that conflict with each other.</summary>
     private static readonly string[] Risky =
     [
         "", "cut\ud83d", "$path", "$File_Modified_Time", "a", "a", "A", "b", "a.b", "A.B", "a.element", "a.key",
@@ -35,7 +35,7 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
 
     private bool _isRisky;
 
-    /// <returns>Also whether the record has a name or a value that a table may reject.</returns>
+    /// <returns>The record, and whether it has a name or value that a table may reject.</returns>
     public (SinkRecord Record, bool IsRisky) Next(int partition, long offset, long id)
     {
         _isRisky = false;

@@ -10,7 +10,7 @@ internal static class Records
 
     public static readonly DateTimeOffset Noon = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
 
-    /// <summary>Without a schema, as JSON brings it.</summary>
+    /// <summary>Creates a schemaless record, like one parsed from JSON.</summary>
     public static SinkRecord Plain(long offset, params (string Name, object? Value)[] fields) =>
         Of(offset, null, fields.Prepend(("id", offset))
             .ToDictionary(field => (object)field.Item1, field => field.Item2));

@@ -6,8 +6,7 @@ using Milena.Connect.Api;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>
-/// Writes a row as its values that are not null, each with its path, so that the rows of different readers can be
-/// compared.
+/// Formats a row as sorted path=value pairs, omitting nulls, so that rows from different readers can be compared.
 /// </summary>
 internal static class RowCells
 {
@@ -16,7 +15,7 @@ internal static class RowCells
     public static string Of(object? row) => string.Join(" | ", CellsOf("", row).Order(StringComparer.Ordinal));
 
     /// <summary>Converts a value that Trino or pyiceberg has printed. A struct is an array of its fields.</summary>
-    /// <param name="type">In the JSON of the table's metadata.</param>
+    /// <param name="type">The value's type, from the table's metadata JSON.</param>
     public static object? Parse(JsonNode type, JsonNode? json) =>
         json is null ? null : (string)((type as JsonObject)?["type"] ?? type)! switch
         {
@@ -46,7 +45,7 @@ internal static class RowCells
         IReadOnlyDictionary<object, object?> map =>
             map.SelectMany(entry => CellsOf($"{path}/{entry.Key}", entry.Value)),
         IReadOnlyList<object?> items => items.SelectMany((item, index) => CellsOf($"{path}/{index}", item)),
-        // UTF-8 has no half surrogate pairs.
+        // Round-trip through UTF-8, which replaces lone surrogates.
         string text => [$"{path}={Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text))}"],
         byte[] bytes => [$"{path}={Convert.ToHexString(bytes)}"],
         DateOnly or TimeOnly or DateTime => [$"{path}={value:O}"],

@@ -35,8 +35,8 @@ public sealed class S3FailureTests(TestStores stores)
         using var bucket = await stores.CreateBucketAsync();
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        using var over = new CancellationTokenSource();
-        var hangingUp = HangUpAsync(listener, over.Token);
+        using var cancellation = new CancellationTokenSource();
+        var hangingUp = HangUpAsync(listener, cancellation.Token);
         var config = TestSink.Configure(
             bucket, ("store.url", $"http://{listener.LocalEndpoint}"), ("flush.size", "1"), ("s3.part.retries", "0"));
         Assert.Empty(await new S3SinkConnector().FindProblemsAsync(config, default));
@@ -47,7 +47,7 @@ public sealed class S3FailureTests(TestStores stores)
             Assert.Equal(0, await sink.CommitAsync(1));
         }
 
-        await over.CancelAsync();
+        await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => hangingUp);
     }
 
@@ -55,7 +55,7 @@ public sealed class S3FailureTests(TestStores stores)
     public async Task A_proxy_gets_the_requests()
     {
         using var bucket = await stores.CreateBucketAsync();
-        // Requests may follow when it has stopped, and must not reach a server of another test that has got the port.
+        // Requests may continue after the proxy stops, and must not reach another test's server that reuses the port.
         using var proxy = new TcpListener(IPAddress.Loopback, FreePorts.One());
         proxy.Start();
         var first = ReadFirstLineAsync(proxy);
@@ -203,11 +203,11 @@ public sealed class S3FailureTests(TestStores stores)
         return line;
     }
 
-    private static async Task HangUpAsync(TcpListener listener, CancellationToken over)
+    private static async Task HangUpAsync(TcpListener listener, CancellationToken cancellation)
     {
         while (true)
         {
-            (await listener.AcceptTcpClientAsync(over)).Dispose();
+            (await listener.AcceptTcpClientAsync(cancellation)).Dispose();
         }
     }
 }

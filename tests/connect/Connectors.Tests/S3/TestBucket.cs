@@ -6,7 +6,7 @@ using Amazon.S3.Model;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>What a sink has written, as other programs see it.</summary>
+/// <summary>Reads the objects that a sink has written, using an independent S3 client.</summary>
 public sealed class TestBucket(AmazonS3Client client, string name, string url) : IDisposable
 {
     public string Name => name;
@@ -16,7 +16,7 @@ public sealed class TestBucket(AmazonS3Client client, string name, string url) :
     /// <summary>For requests that a test makes itself.</summary>
     public AmazonS3Client Client => client;
 
-    /// <summary>In their order.</summary>
+    /// <summary>Lists all object keys in ordinal order.</summary>
     public async Task<IReadOnlyList<string>> KeysAsync()
     {
         var keys = new List<string>();
@@ -54,7 +54,7 @@ public sealed class TestBucket(AmazonS3Client client, string name, string url) :
         return Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
-    /// <summary>A number in each line of all objects.</summary>
+    /// <summary>Reads an integer field from every JSON line of every object.</summary>
     public async Task<IReadOnlyList<int>> NumbersAsync(string field = "id")
     {
         var numbers = new List<int>();

@@ -29,12 +29,12 @@ internal sealed class TestSink : ISinkTaskContext, IAsyncDisposable
 
     public ConcurrentDictionary<string, string?> Reported { get; } = [];
 
-    /// <summary>Changes of <see cref="Reported"/>.</summary>
+    /// <summary>Signaled when <see cref="Reported"/> changes.</summary>
     public TestSignal Changes { get; } = new();
 
     public List<(long Offset, string Cause)> Rejected { get; } = [];
 
-    /// <summary>As <c>errors.tolerance=none</c>.</summary>
+    /// <summary>Whether a rejected record fails the task, as with <c>errors.tolerance=none</c>.</summary>
     public bool EndsOnErrors { get; set; }
 
     public bool WantsCommit { get; private set; }
