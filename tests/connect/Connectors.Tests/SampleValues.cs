@@ -3,7 +3,7 @@ using Milena.Data.Integration.Tests.RoundTrips;
 
 namespace Milena.Connectors.Tests;
 
-/// <summary>One plain type of Connect, with its limits and seeded values.</summary>
+/// <summary>The schema of one scalar Connect type, with boundary values and seeded random values.</summary>
 internal sealed record SampleValues(Schema Schema, IReadOnlyList<object> Values)
 {
     public static List<SampleValues> OfEachType(int seed) =>

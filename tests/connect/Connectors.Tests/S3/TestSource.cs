@@ -7,7 +7,7 @@ using Milena.Connectors.S3;
 namespace Milena.Connectors.Tests.S3;
 
 /// <summary>
-/// Runs the source as a worker does. Each reading starts new tasks, which know only the stored offsets.
+/// Runs the source connector as a worker does. Each read starts new tasks, which resume from the stored offsets.
 /// </summary>
 internal sealed class TestSource(TestStore store, params (string Name, string? Value)[] settings)
     : ISourceTaskContext, IConnectorContext
@@ -41,7 +41,7 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
 
     public async Task<IEnumerable<long>> ReadIdsAsync(int max = int.MaxValue) => (await ReadAsync(max)).Select(IdOf);
 
-    /// <param name="max">The task dies when so many records have arrived.</param>
+    /// <param name="max">The task is stopped once this many records have arrived, as if it had crashed.</param>
     public async Task<List<SourceRecord>> ReadAsync(int max = int.MaxValue, int tasks = 1)
     {
         await using SourceConnector connector = store.Kind switch
@@ -55,10 +55,10 @@ internal sealed class TestSource(TestStore store, params (string Name, string? V
         Assert.Empty(await connector.FindProblemsAsync(config, default));
         await connector.StartAsync(this, config, default);
         var arrived = new List<SourceRecord>();
-        foreach (var share in await connector.DivideAsync(tasks, default))
+        foreach (var taskSettings in await connector.DivideAsync(tasks, default))
         {
             await using var task = connector.CreateTask();
-            await task.StartAsync(this, connector.Config.Parse(share), default);
+            await task.StartAsync(this, connector.Config.Parse(taskSettings), default);
             while (arrived.Count < max && await task.PollAsync(default) is { Count: > 0 } records)
             {
                 arrived.AddRange(records.Take(max - arrived.Count));

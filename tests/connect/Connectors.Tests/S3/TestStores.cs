@@ -157,8 +157,9 @@ public sealed class TestStores : ICollectionFixture<TestStores>, IAsyncLifetime
     }
 }
 
-/// <param name="Settings">Those of its connectors.</param>
-/// <param name="Open">Opens it with a prefix.</param>
+/// <summary>A test bucket in one kind of object store.</summary>
+/// <param name="Settings">The settings that point a connector at the bucket.</param>
+/// <param name="Open">Opens the bucket with the given key prefix.</param>
 internal sealed record TestStore(
     StoreKind Kind, SinkConnector Sink, Dictionary<string, string?> Settings, Func<string, Bucket> Open)
 {

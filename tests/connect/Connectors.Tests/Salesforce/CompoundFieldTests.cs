@@ -3,7 +3,7 @@ using Milena.Connectors.Tests.Http;
 
 namespace Milena.Connectors.Tests.Salesforce;
 
-/// <summary>A change event goes from the source through the sink.</summary>
+/// <summary>Passes a change event with compound fields, such as an address, from the source to the sink.</summary>
 public class CompoundFieldTests
 {
     [Theory]
@@ -41,6 +41,7 @@ public class CompoundFieldTests
 
         await sink.PutAsync(TestSink.Record(0, Assert.Single(await source.ReadAsync(1)).Value));
 
+        // The outcome is the first clause of the rejection, or the lead's fields if the record was accepted.
         var written = salesforce.Leads[id].Where(
             field => field.Key is "City" or "LastName" or "OtherCity" or "Site__Latitude__s");
         Assert.Equal(

@@ -6,7 +6,7 @@ using Milena.Support;
 namespace Milena.Connectors.Tests.Salesforce;
 
 /// <summary>
-/// Runs where <c>with-a-real-server.sh</c> names an organisation. It creates one lead there, and deletes it.
+/// Runs only against the Salesforce organisation given to <c>with-a-real-server.sh</c>. Creates and deletes one lead.
 /// </summary>
 public sealed class RealOrganisationTests
 {

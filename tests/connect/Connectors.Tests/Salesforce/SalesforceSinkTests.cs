@@ -12,8 +12,8 @@ public class SalesforceSinkTests
     {
         await using var salesforce = await StandIn.StartAsync();
         var changed = salesforce.Save(0, "old");
-        var gone = salesforce.Save(0, "gone");
-        var alsoGone = salesforce.Save(0, "also gone");
+        var deletedByEvent = salesforce.Save(0, "gone");
+        var deletedByTombstone = salesforce.Save(0, "also gone");
         await using var sink = await StartAsync(salesforce);
 
         await sink.PutAsync(
@@ -27,8 +27,8 @@ public class SalesforceSinkTests
                     ("Called__c", 1767225600000L),
                     ("SystemModstamp", "read-only"))),
             Record(1, CreateLead("changed", "updated", ("Id", changed))),
-            Record(2, CreateLead("", "deleted", ("Id", gone))),
-            Record(3, null, alsoGone),
+            Record(2, CreateLead("", "deleted", ("Id", deletedByEvent))),
+            Record(3, null, deletedByTombstone),
             Record(4, CreateLead("", "created")),
             Record(5, CreateLead("x", "created", ("Unknown__c", 1L))),
             Record(6, "text"));
@@ -107,6 +107,7 @@ public class SalesforceSinkTests
         Assert.Equal(2, await sink.PutUntilTakenAsync(records));
 
         Assert.Equal(451, salesforce.Leads.Count);
+        // One failed request, then batches of 200, 200 and 50 records.
         Assert.Equal(4, salesforce.Requests.Count - before);
     }
 

@@ -19,7 +19,7 @@ public class SalesforceSourceTests
         await using var source =
             await new TestSource(new SalesforceQuerySourceConnector(), salesforce.Settings()).StartAsync();
 
-        // Stopped within a response of several pages, it goes on behind the last record that arrived.
+        // After a restart in the middle of a paged response, the source resumes after the last delivered record.
         var first = await source.ReadAsync(3);
         await source.RestartAsync();
         var all = first.Concat(await source.ReadAsync(5)).ToList();
@@ -106,15 +106,15 @@ public class SalesforceSourceTests
                 "No login: Salesforce responded with 400 invalid_grant: authentication failure", error.Message);
         }
 
-        await using var other = await new TestSource(
+        await using var rateLimitedSource = await new TestSource(
             new SalesforceQuerySourceConnector(), salesforce.Settings(("salesforce.version", "65.0")))
             .StartAsync();
         salesforce.Errors.Enqueue((403, "REQUEST_LIMIT_EXCEEDED"));
-        await Assert.ThrowsAsync<RetriableException>(other.PollAsync);
-        Assert.Contains("REQUEST_LIMIT_EXCEEDED", other.Reported["Salesforce"], StringComparison.Ordinal);
+        await Assert.ThrowsAsync<RetriableException>(rateLimitedSource.PollAsync);
+        Assert.Contains("REQUEST_LIMIT_EXCEEDED", rateLimitedSource.Reported["Salesforce"], StringComparison.Ordinal);
         salesforce.Save(1, "a");
-        await other.ReadAsync(1);
-        Assert.False(other.Reported.ContainsKey("Salesforce"));
+        await rateLimitedSource.ReadAsync(1);
+        Assert.False(rateLimitedSource.Reported.ContainsKey("Salesforce"));
     }
 
     [Fact]

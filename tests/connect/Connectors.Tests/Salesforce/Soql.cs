@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Connectors.Tests.Salesforce;
 
-/// <summary>The part of Salesforce's query language that one type, conditions and an order need.</summary>
+/// <summary>Parses a subset of SOQL, Salesforce's query language: SELECT from one type, WHERE and ORDER BY.</summary>
 internal sealed partial class Soql
 {
     private readonly Queue<string> _words;
@@ -125,6 +125,7 @@ internal sealed partial class Soql
         RegexOptions.ExplicitCapture)]
     private static partial Regex Shape();
 
+    // A token is a quoted string, a name, number or date, an operator or a punctuation mark.
     [GeneratedRegex(@"'(?:\\.|[^'\\])*'|[\w.:+-]+|>=|[<>=(),]")]
     private static partial Regex Words();
 }

@@ -8,8 +8,7 @@ using Milena.Connectors.Tests.Http;
 namespace Milena.Connectors.Tests.Salesforce;
 
 /// <summary>
-/// Responds as Salesforce's REST API and Streaming API are documented to. It runs on this machine: no test asks
-/// Salesforce itself.
+/// A local mock of Salesforce's REST API and Streaming API that follows their documentation.
 /// </summary>
 internal sealed class StandIn : IAsyncDisposable
 {
@@ -47,10 +46,10 @@ internal sealed class StandIn : IAsyncDisposable
 
     public int PageSize { get; set; } = 2000;
 
-    /// <summary>Events before this one are not kept any more.</summary>
+    /// <summary>The replay ID of the oldest retained event.</summary>
     public int FirstEvent { get; set; } = 1;
 
-    /// <summary>Responds with these errors first.</summary>
+    /// <summary>Errors to return for the next authenticated requests, one per request.</summary>
     public ConcurrentQueue<(int Status, string Code)> Errors { get; } = [];
 
     public IReadOnlyList<TestRequest> Requests => [.. _service.Requests];
@@ -98,9 +97,11 @@ internal sealed class StandIn : IAsyncDisposable
     /// <summary>Ends all sessions, as an administrator can.</summary>
     public void EndSessions() => _sessions++;
 
-    /// <summary>Forgets the listeners for events, as after a long silence.</summary>
+    /// <summary>Drops all streaming clients, as Salesforce does after an idle timeout.</summary>
     public void ForgetClients() => _clients.Clear();
 
+    /// <summary>Creates or updates a lead and returns its ID.</summary>
+    /// <param name="second">The modification time, in seconds since 2026-01-01.</param>
     public string Save(int second, string name, string? id = null, bool isDeleted = false)
     {
         lock (_lock)
@@ -246,6 +247,7 @@ internal sealed class StandIn : IAsyncDisposable
 
     private TestResponse NextPage(string locator)
     {
+        // The locator is "first index|with deleted|query" in hexadecimal.
         var parts = Encoding.UTF8.GetString(Convert.FromHexString(locator)).Split('|', 3);
         return QueryPage(
             Soql.Parse(parts[2]), parts[1] == "True", int.Parse(parts[0], CultureInfo.InvariantCulture), parts[2]);
@@ -383,6 +385,7 @@ internal sealed class StandIn : IAsyncDisposable
                 return Json(new[] { new { channel, clientId = client, subscription, successful = false, error } });
             }
 
+            // Replay ID -1 requests only new events, and -2 requests all retained events.
             _clients[client] = (subscription, replay switch { -1 => _events.Count, -2 => FirstEvent - 1, _ => replay });
             return Json(new[] { new { channel, clientId = client, subscription, successful = true } });
         }

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.SqlServer;
 
-/// <summary>A connector for one database: on a real server if one is given, and otherwise on the stand-in.</summary>
+/// <summary>Runs the CDC connector on a real SQL Server if one is configured, and otherwise on the mock.</summary>
 internal sealed class CapturedTables : Capture, IAsyncDisposable
 {
     private readonly RealServer? _real;
@@ -46,6 +46,7 @@ internal sealed class CapturedTables : Capture, IAsyncDisposable
         if (StandIn is null)
         {
             Run(statements.Length > 1 ? ["BEGIN TRANSACTION", .. statements, "COMMIT"] : statements);
+            // Once this marker row has been captured, all earlier changes have been captured too.
             Run($"INSERT INTO tests.marks VALUES ({++_marks})");
             Wait.Until(
                 () => Query("SELECT MAX(id) FROM cdc.tests_marks_CT") == $"{_marks}",

@@ -6,7 +6,10 @@ using Milena.Connectors.Tests.MySql;
 
 namespace Milena.Connectors.Tests.SqlServer;
 
-/// <summary>Against the stand-in, or against the server of <c>with-a-real-server.sh</c>.</summary>
+/// <summary>
+/// Runs against the mock, or against the server given to <c>with-a-real-server.sh</c>. An expected record is written as
+/// its operation (r = snapshot read, c = create, u = update, d = delete) and its column values, separated by "|".
+/// </summary>
 public sealed class ChangeTableTests
 {
     [Fact]
@@ -83,8 +86,8 @@ public sealed class ChangeTableTests
         await db.StartWithTableAsync();
         db.Commit("INSERT INTO dbo.t (id, a) VALUES (1, 'a'), (2, 'b')");
         db.Commit("INSERT INTO dbo.t (id, a) VALUES (3, 'c')");
-        var own = (await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c"))[0].SourceOffset;
-        var offset = own.Where(pair => pair.Key is "commit_lsn" or "change_lsn" or "event_serial_no").ToDictionary();
+        var milenaOffset = (await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c"))[0].SourceOffset;
+        var offset = milenaOffset.Where(pair => pair.Key is "commit_lsn" or "change_lsn" or "event_serial_no").ToDictionary();
 
         await db.RestartAsync(offset);
         await db.ExpectAsync("c 1|a", "c 2|b", "c 3|c");

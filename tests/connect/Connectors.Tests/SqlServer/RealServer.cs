@@ -22,7 +22,7 @@ internal sealed class RealServer : IDisposable
 
     public TestDatabase Database { get; }
 
-    /// <summary>The same server and login for the source of changes.</summary>
+    /// <summary>Returns the settings that point the CDC source at this database.</summary>
     public (string Name, string Value)[] Settings()
     {
         var config = new JdbcSourceConnector().Config.Parse(

@@ -13,7 +13,8 @@ public sealed class SqlServerTypeTests
     private static readonly DateTime Fine = new DateTime(2018, 6, 20, 15, 13, 16).AddTicks(9_451_047);
 
     /// <summary>
-    /// Each column, a value in SQL, the same as the driver's documentation gives it, and the field of a change.
+    /// For each column type: a SQL literal, the value that the driver is documented to return for it, and the expected
+    /// field of the change event.
     /// </summary>
     private static readonly (string Type, int Scale, string Sql, object Read, string Field)[] Samples =
     [

@@ -5,8 +5,8 @@ using Milena.Connectors.SqlServer;
 namespace Milena.Connectors.Tests.SqlServer;
 
 /// <summary>
-/// Stands in for SQL Server. Microsoft's parser checks each statement, and SQLite serves it from a catalog and change
-/// tables that are filled as Microsoft documents it. Its clock is two hours ahead of UTC. The capture job never lags.
+/// A mock of SQL Server. Microsoft's parser checks each statement, and SQLite runs it against a catalog and change tables
+/// that follow Microsoft's documentation. The server's time zone is UTC+2. The capture job never lags.
 /// </summary>
 internal sealed class StandIn : IDisposable
 {
@@ -34,7 +34,7 @@ internal sealed class StandIn : IDisposable
     {
         _sqlite.Open();
         _sqlite.CreateFunction("DB_NAME", () => "shop");
-        // The catalog here keeps names and definitions in the place of their ids.
+        // The mock catalog stores names and definitions instead of their IDs, so these functions return their argument.
         _sqlite.CreateFunction("TYPE_NAME", (string? name) => name);
         _sqlite.CreateFunction("OBJECT_DEFINITION", (string? definition) => definition);
         _sqlite.CreateFunction("fn_cdc_is_bit_set", (int ordinal, long mask) => (mask >> (ordinal - 1)) & 1);
@@ -209,6 +209,7 @@ internal sealed class StandIn : IDisposable
     /// <summary>Runs an INSERT, UPDATE or DELETE, and captures the difference that it makes.</summary>
     private void WriteAndCaptureChanges(string statement, byte[] commit)
     {
+        // Positions of the flags in the column query below: is a (max) type, is of type text, is part of the key.
         const int Large = 1, Text = 2, Key = 3;
         var instances = Query(
                 "SELECT i.object_id, capture_instance, t.name, t.object_id "
@@ -224,31 +225,32 @@ internal sealed class StandIn : IDisposable
                 row[0], row[3])));
         var before = ReadAll();
         Query(statement);
-        foreach (var (instance, olds, news) in instances.Zip(before, ReadAll()))
+        foreach (var (instance, oldRows, newRows) in instances.Zip(before, ReadAll()))
         {
-            // An update of keys is all its deletes, and then all its inserts.
+            // An update of key columns is captured as deletes of all old rows, followed by inserts of all new rows.
             var deferredInserts = new List<Action>();
-            foreach (var id in olds.Keys.Union(news.Keys))
+            foreach (var id in oldRows.Keys.Union(newRows.Keys))
             {
-                var old = olds.GetValueOrDefault(id);
-                var now = news.GetValueOrDefault(id);
+                var oldRow = oldRows.GetValueOrDefault(id);
+                var newRow = newRows.GetValueOrDefault(id);
                 var sequence = new Lsn((UInt128)(++_count)).ToBytes();
                 var changed = Enumerable.Range(0, instance.Columns.Count)
-                    .Where(at => !Equals(old?[at], now?[at]))
+                    .Where(at => !Equals(oldRow?[at], newRow?[at]))
                     .ToList();
-                if (old is null || now is null || changed.Exists(at => HasFlag(at, Key)))
+                if (oldRow is null || newRow is null || changed.Exists(at => HasFlag(at, Key)))
                 {
-                    Add(++_command, ChangePosition.Delete, old?.Select(
+                    Add(++_command, ChangePosition.Delete, oldRow?.Select(
                         (value, at) => HasFlag(at, Text) ? null : value));
-                    deferredInserts.Add(() => Add(++_command, ChangePosition.Insert, now));
+                    deferredInserts.Add(() => Add(++_command, ChangePosition.Insert, newRow));
                 }
                 else if (changed.Count > 0)
                 {
-                    var kept = old.Select(
+                    // SQL Server omits text columns and unchanged (max) columns from the old row.
+                    var beforeImage = oldRow.Select(
                         (value, at) =>
                             HasFlag(at, Text) || (HasFlag(at, Large) && !changed.Contains(at)) ? null : value);
-                    Add(++_command, ChangePosition.BeforeUpdate, kept);
-                    Add(_command, ChangePosition.AfterUpdate, now);
+                    Add(++_command, ChangePosition.BeforeUpdate, beforeImage);
+                    Add(_command, ChangePosition.AfterUpdate, newRow);
                 }
 
                 void Add(int command, int operation, IEnumerable<object?>? row)

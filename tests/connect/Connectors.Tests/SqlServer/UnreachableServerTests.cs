@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Connectors.Tests.SqlServer;
 
-/// <summary>With the real driver, and a port on which nothing listens.</summary>
+/// <summary>Connects the real driver to a port on which nothing listens.</summary>
 public sealed class UnreachableServerTests
 {
     [Fact]

@@ -90,6 +90,7 @@ public class SyslogSourceTests
             .Select(record => (string)((Struct)record.Value!)["message"]!)
             .ToList();
 
+        // The prefix "<13>" takes 4 bytes of the frame, so the second message overflows by 4 bytes.
         Assert.Equal([65_536, Framing.MaxBytes - 4, 4, 3], messages.Select(message => message.Length));
         Assert.Equal("cut", messages[3]);
     }
@@ -108,8 +109,8 @@ public class SyslogSourceTests
             ("syslog.ssl.cert.chain.path", Path.Combine(folder, "logs.pem")),
             ("syslog.ssl.key.path", Path.Combine(folder, "logs.key"))).StartAsync();
 
-        // It stays open: closed with the server's session tickets unread, it would be reset, and the message could be
-        // lost.
+        // Keep the connection open. Closing it with the server's TLS session tickets unread would cause a TCP reset,
+        // which could lose the message.
         using var sender = new TcpClient("127.0.0.1", _port);
         await using var stream =
             new SslStream(sender.GetStream(), false, (_, server, _, _) => server!.Subject == "CN=logs");

@@ -34,7 +34,7 @@ public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<Mi
         await broker.KillAsync(3);
         await using var registry = await StartAsync(broker, options: new RegistryOptions());
 
-        // On a busy machine, a check may find the last broker silent too. The next one corrects the reason.
+        // On a busy machine, a check may also time out on the remaining broker and report that instead, so retry.
         await Wait.UntilAsync(
             async () => (await registry.GetAsync("/subjects")).AssertError(50002),
             reason => reason.Contains("controller", StringComparison.Ordinal));

@@ -17,7 +17,7 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
     /// </summary>
     public static TheoryData<string, string, string, string, bool> Cases() => new()
     {
-        // A new reader lacks a value for a field without a default; an old reader for one that is left out.
+        // Adding a field without a default breaks new readers. Removing such a field breaks old readers.
         { "NONE", Id, Id, IdAndName, true },
         { "BACKWARD", Id, Id, IdAndName, false },
         { "BACKWARD", Id, Id, IdAndDefaultName, true },
@@ -86,7 +86,7 @@ public sealed class CompatibilityLevelTests(MilenaFixture milena) : IClassFixtur
             ("JSON", """{"type":"object","properties":{"id":{"type":"integer"}}}"""),
             ((string?)schema["schemaType"], (string?)schema["schema"]));
 
-        // Objects were free to have any "name" before.
+        // The first version allowed a "name" of any type, so restricting it to strings is incompatible by default.
         var next = Json(""" "id":{"type":"integer"},"name":{"type":"string"} """);
         (await registry.PostAsync("/subjects/users/versions", next)).AssertError(40901);
         await registry.PutAsync("/config/users", new JsonObject { ["compatibilityPolicy"] = "lenient" });

@@ -13,7 +13,10 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
-/// <summary>Concurrent requests share the registry's broker calls, and are served as if each had come alone.</summary>
+/// <summary>
+/// The registry handles concurrent requests in rounds: batches that share their broker calls. Each request must still
+/// get the result that it would get if the requests were handled one by one.
+/// </summary>
 public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private const int Many = 50;
@@ -80,17 +83,17 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     [Fact]
     public async Task Each_change_is_decided_after_those_before_it_and_fails_alone()
     {
-        using var leaving = new CancellationTokenSource();
+        using var cancellation = new CancellationTokenSource();
         await BeginRoundAsync();
         var first = RegisterAsync("users", "\"int\"");
         var again = RegisterAsync("users", "\"int\"");
         var incompatible = RegisterAsync("users", "\"string\"");
-        var left = RegisterAsync("left", "\"bytes\"", leaving.Token);
+        var cancelled = RegisterAsync("left", "\"bytes\"", cancellation.Token);
         var large = RegisterAsync(
             "large", $$"""{"type":"record","name":"Large","doc":"{{new string('x', 2 << 20)}}","fields":[]}""");
         var second = RegisterAsync("users", "\"long\"");
-        await leaving.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => left);
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
         Release(ApiKey.ListOffsets);
         Assert.Equal(
             [(1, 1), (1, 1), (2, 2)],
@@ -118,12 +121,12 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
         await using var other = await StartAsync(milena.Broker, _options.Topic);
         var before = await BeginRoundAsync();
         var registering = RegisterAsync("known", "\"long\"");
-        IReadOnlyList<int>? begun = null;
+        IReadOnlyList<int>? previousResult = null;
         var deleting = _registry.Log.WriteAsync(
             state =>
             {
-                var change = Deletion.DeleteSubject(state, "known", permanent: false, begun);
-                begun = change.Result;
+                var change = Deletion.DeleteSubject(state, "known", permanent: false, previousResult);
+                previousResult = change.Result;
                 return change;
             },
             CancellationToken.None,
@@ -183,8 +186,8 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
             .AsTask();
 
     /// <summary>
-    /// Sends a known schema, and holds back the broker's response about the end of the topic. Later changes wait for
-    /// the next round.
+    /// Starts a round by registering a known schema, and blocks the round by delaying its ListOffsets response. Later
+    /// changes queue up for the next round.
     /// </summary>
     private async Task<Task<RegisteredSchema>> BeginRoundAsync()
     {
@@ -195,7 +198,8 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     }
 
     /// <summary>
-    /// Ends the held round, and lets another registry write after the next round has learnt the end of the topic.
+    /// Completes the blocked round, then makes the next round lose a write race: another registry writes just after
+    /// that round has read the topic's end offset.
     /// </summary>
     private async Task LoseNextRoundAsync(Task held, Task change, Func<Task> writeElsewhere)
     {
@@ -213,7 +217,8 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
         Release(ApiKey.Fetch);
     }
 
-    /// <returns>Completes when a response is held.</returns>
+    /// <summary>Delays the responses of one API until <see cref="Release"/> is called.</summary>
+    /// <returns>A task that completes when the first such response arrives.</returns>
     private Task Hold(ApiKey key)
     {
         var reached = NewSignal();

@@ -41,8 +41,8 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
             await registry.DeleteAsync("/subjects/old?permanent=true");
         }
 
-        // Compaction keeps the last record of each key, byte by byte: a tombstone under a key of its own would bring
-        // the old schema back one day.
+        // Compaction compares keys byte by byte. The tombstone must therefore reuse the exact key of the original
+        // record, or the deleted schema would eventually reappear.
         var last = (await ReadAsync(topic))
             .GroupBy(record => record.Key!)
             .ToDictionary(records => records.Key, records => records.Last().Value);
@@ -79,8 +79,8 @@ public sealed class ConfluentTopicTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task A_topic_that_ends_without_a_record_is_read_to_its_end()
     {
-        // Compaction leaves such ends when a new segment has begun. Here the records are deleted, which a compacted
-        // topic does not allow.
+        // Compaction can remove the records just before the end offset once a new segment has started. DeleteRecords
+        // simulates that. Compacted topics do not allow it, so the cleanup policy is set afterwards.
         var topic = $"_schemas-{Guid.NewGuid():N}";
         var admin = milena.Broker.Client.Admin;
         await admin.CreateTopicAsync(topic, partitions: 1);

@@ -18,7 +18,7 @@ public sealed class ContextReferenceTests(MilenaFixture milena) : IClassFixture<
         (await registry.DeleteAsync("/contexts/.eu/subjects/address")).AssertError(42206);
         (await registry.DeleteAsync("/subjects/:.eu:address/versions/1")).AssertError(42206);
 
-        // The subject of the same name in the default context is another one.
+        // The subject with the same name in the default context is unrelated, so it can be deleted.
         Assert.Equal([1], (await registry.DeleteAsync("/subjects/address")).Numbers);
     }
 

@@ -10,8 +10,8 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// Records in other topics carry the ids of schemas, so a topic that is deleted while a registry runs must not take
-/// them along.
+/// Records in other topics refer to schemas by ID, so a running registry must restore its schemas when its topic is
+/// deleted.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
@@ -19,7 +19,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
     private static readonly Dictionary<string, string> Compacted = new() { ["cleanup.policy"] = "compact" };
 
     /// <summary>
-    /// A topic that brokers create by themselves deletes its records after a week, and all schemas with them.
+    /// An auto-created topic would have the default retention of one week, after which all schemas would be lost.
     /// </summary>
     [Fact]
     public async Task A_node_replaces_a_deleted_topic_by_one_that_keeps_schemas()
@@ -33,7 +33,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
         await broker.Client.Admin.DeleteTopicAsync("_schemas");
         Assert.Equal("[]", await http.GetStringAsync(subjects));
 
-        // There is nothing to write back, and no need for a topic.
+        // The registry has no schemas to restore yet, so it does not recreate the topic.
         var rejected =
             await Assert.ThrowsAsync<ClientException>(() => broker.Client.Admin.DescribeTopicAsync("_schemas"));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, rejected.Code);
@@ -72,7 +72,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
                 configs: new Dictionary<string, string> { ["cleanup.policy"] = policyOfTheNext });
         }
 
-        // The id 2 may still stand in records.
+        // ID 2 is not reused, because existing records may still refer to it.
         Assert.Equal(3, await registry.RegisterAsync("others", Record("Other", "id:int")));
         Assert.Contains(
             logs.Messages, message => message.Contains($"{registry.Topic} was deleted", StringComparison.Ordinal));
@@ -104,7 +104,7 @@ public sealed class DeletedTopicTests(MilenaFixture milena) : IClassFixture<Mile
             [RecordKey.UsedIds, new RecordKey(RecordKey.Schema, "b", 1)], missing.Records.Select(record => record.Key));
         Assert.Equal(1, missing.Conflicts);
 
-        // Another registry may do the same at the same time.
+        // Restoring must be idempotent, because another registry may be restoring at the same time.
         var after = missing.Records.Aggregate(present, (state, record) => state.ApplyRecord(record.Key, record.Value));
         Assert.Empty(WriteBack.Compute(earlier, after).Records);
     }

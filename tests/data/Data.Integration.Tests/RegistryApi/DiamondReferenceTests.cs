@@ -10,7 +10,7 @@ public sealed class DiamondReferenceTests
     private const long MaxBytes = 4 << 20;
 
     /// <summary>
-    /// Each schema refers twice to the one below it, so there are 2^18 ways from the top to the bottom, and 18 schemas.
+    /// Each of the 18 schemas refers twice to the previous one, so there are 2^18 reference paths.
     /// </summary>
     [Fact]
     public void A_schema_that_is_reached_in_many_ways_is_resolved_once()

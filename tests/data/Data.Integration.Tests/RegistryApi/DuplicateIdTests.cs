@@ -5,8 +5,8 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// Topics of Confluent's registry may hold an id twice, when two of its nodes took themselves for the leader. That
-/// registry then leaves the second schema out.
+/// A topic written by Confluent's registry may contain an ID twice if two nodes both acted as leader. Confluent's
+/// registry ignores the second schema.
 /// </summary>
 public sealed class DuplicateIdTests
 {
@@ -26,15 +26,15 @@ public sealed class DuplicateIdTests
     [Fact]
     public void A_schema_that_is_gone_leaves_no_id_behind_that_means_another_one()
     {
-        // Imports could give one id to one text with different references.
+        // Imports may have assigned one ID to schemas with the same text but different references.
         var replay = new TopicReplay(Guid.Empty);
         replay.Apply(
             Record(0, "a", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":1}]}"""));
         replay.Apply(
             Record(1, "b", """{"id":1,"schema":"\"X\"","references":[{"name":"X","subject":"x","version":2}]}"""));
-        var gone = SchemaFingerprint.Of(replay.State.VersionsOf("b")[1]);
+        var deletedFingerprint = SchemaFingerprint.Of(replay.State.VersionsOf("b")[1]);
         replay.Apply(Record(2, "b", null));
-        Assert.DoesNotContain(gone, replay.State.Ids.Keys);
+        Assert.DoesNotContain(deletedFingerprint, replay.State.Ids.Keys);
         Assert.Single(replay.State.Ids);
     }
 

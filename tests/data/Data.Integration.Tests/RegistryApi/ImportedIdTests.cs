@@ -28,10 +28,10 @@ public sealed class ImportedIdTests(MilenaFixture milena) : IClassFixture<Milena
         await using var registry = await StartAsync(milena.Broker);
         await ImportAsync(registry, "x", """{"type":"fixed","name":"X","size":1}""", 1, 1);
         await ImportAsync(registry, "x", """{"type":"fixed","name":"X","size":2}""", 2, 2);
-        Assert.Equal(200, (await registry.PostAsync("/subjects/a/versions", Referring(1))).Status);
-        (await registry.PostAsync("/subjects/b/versions", Referring(2))).AssertError(42205);
+        Assert.Equal(200, (await registry.PostAsync("/subjects/a/versions", CreateBodyWithReference(1))).Status);
+        (await registry.PostAsync("/subjects/b/versions", CreateBodyWithReference(2))).AssertError(42205);
 
-        static JsonObject Referring(int version) => new()
+        static JsonObject CreateBodyWithReference(int version) => new()
         {
             ["schema"] = """{"type":"array","items":"X"}""",
             ["references"] = new JsonArray(new JsonObject { ["name"] = "X", ["subject"] = "x", ["version"] = version }),

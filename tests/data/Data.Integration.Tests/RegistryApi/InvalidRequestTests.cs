@@ -47,10 +47,10 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
         foreach (var encoding
             in new Encoding[]
             {
-                new UTF8Encoding(true),
+                new UTF8Encoding(encoderShouldEmitUTF8Identifier: true),
                 new UnicodeEncoding(bigEndian: false, byteOrderMark: true),
-                new UnicodeEncoding(true, true),
-                new UnicodeEncoding(false, false)
+                new UnicodeEncoding(bigEndian: true, byteOrderMark: true),
+                new UnicodeEncoding(bigEndian: false, byteOrderMark: false)
             })
         {
             using var content = new ByteArrayContent([.. encoding.GetPreamble(), .. encoding.GetBytes(body)]);
@@ -107,17 +107,17 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
     {
         await using var registry = await StartAsync(milena.Broker);
         await registry.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
-        JsonObject Referring(string name, string field, string other, int version) => new()
+        JsonObject CreateBodyWithReference(string name, string field, string other, int version) => new()
         {
             ["schema"] = Record(name, field),
             ["references"] = new JsonArray(
                 new JsonObject { ["name"] = other, ["subject"] = other, ["version"] = version }),
         };
         await registry.RegisterAsync("A", Record("A"));
-        Assert.Equal(200, (await registry.PostAsync("/subjects/B/versions", Referring("B", "a:A", "A", -1))).Status);
+        Assert.Equal(200, (await registry.PostAsync("/subjects/B/versions", CreateBodyWithReference("B", "a:A", "A", -1))).Status);
 
-        // With this version, the newest A would refer to the newest B, and that to the newest A.
-        (await registry.PostAsync("/subjects/A/versions", Referring("A", "b:B", "B", -1))).AssertError(42201);
+        // Version -1 means latest, so the latest A and the latest B would refer to each other.
+        (await registry.PostAsync("/subjects/A/versions", CreateBodyWithReference("A", "b:B", "B", -1))).AssertError(42201);
         Assert.Equal([1], (await registry.GetAsync("/subjects/A/versions")).Numbers);
         Assert.Equal(200, (await registry.GetAsync("/subjects/B/versions/1?format=resolved")).Status);
     }
@@ -139,7 +139,7 @@ public sealed class InvalidRequestTests(MilenaFixture milena) : IClassFixture<Mi
         }
         else
         {
-            // HTTP clients take dots out of paths before they send them.
+            // HTTP clients remove ".." segments from a path before sending the request.
             Assert.Equal("..", subject);
         }
     }

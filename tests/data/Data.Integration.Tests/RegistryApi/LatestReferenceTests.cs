@@ -15,7 +15,7 @@ public sealed class LatestReferenceTests(MilenaFixture milena) : IClassFixture<M
         Assert.Equal("""{"id":2}""", (await registry.PostAsync("/subjects/person/versions", Person())).Text);
         Assert.Equal(1, (int?)(await registry.PostAsync("/subjects/person", Person())).Json["version"]);
 
-        // Data with the id 2 is written with the first address. Readers must not take it for data with the second one.
+        // Data with schema ID 2 was written with version 1 of Address, so a newer Address must not change that schema.
         await registry.RegisterAsync(
             "address", Record("Address", "street:string", """{"name":"zip","type":"int","default":0}"""));
         Assert.Equal(1, (int?)(await registry.GetAsync("/schemas/ids/2")).Json["references"]![0]!["version"]);

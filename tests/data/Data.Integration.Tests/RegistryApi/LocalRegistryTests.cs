@@ -85,10 +85,10 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
         await using var client = milena.Broker.CreateClient();
         await using var first = new LocalRegistry(WithoutTimeouts with { Topic = topic });
         await using var second = new LocalRegistry(WithoutTimeouts with { Topic = topic });
-        var early = first.GetVersionAsync("users").AsTask();
+        var readBeforeOpen = first.GetVersionAsync("users").AsTask();
         first.Open(client);
         second.Open(client);
-        Assert.Equal(40401, (await Assert.ThrowsAsync<RegistryException>(() => early)).ErrorCode);
+        Assert.Equal(40401, (await Assert.ThrowsAsync<RegistryException>(() => readBeforeOpen)).ErrorCode);
         Assert.Equal(
             40403, (await Assert.ThrowsAsync<RegistryException>(async () => await second.GetAsync(1))).ErrorCode);
         Assert.Equal(

@@ -17,7 +17,7 @@ public sealed class MultipleRegistryTests(MilenaFixture milena) : IClassFixture<
         await first.PutAsync("/config", new JsonObject { ["compatibility"] = "NONE" });
         RegistryInTest[] registries = [first, second];
 
-        // All go to one subject, so that the registries compete for its versions too.
+        // All schemas use one subject, so that the registries also compete for version numbers.
         var registered = await Task.WhenAll(Enumerable.Range(0, Schemas * 2).Select(async number =>
         {
             var schema = Record($"User{number}", "id:int");

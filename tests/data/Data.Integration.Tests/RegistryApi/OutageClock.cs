@@ -1,8 +1,8 @@
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// A clock for a registry whose broker a test kills: timeouts that begin during the outage end at once, and others
-/// never.
+/// A clock for tests that kill the registry's broker. Timers created while <see cref="IsOutage"/> is set fire almost
+/// immediately. Other timers never fire.
 /// </summary>
 internal sealed class OutageClock : TimeProvider
 {

@@ -4,8 +4,8 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// The records of a change may lie in several batches. When another registry writes between them, the first ones count
-/// and the others are left out, and the change is decided again.
+/// The records of one change may span several batches. If another registry writes between two batches, only the earlier
+/// records take effect, and the change is recomputed from the new state.
 /// </summary>
 public sealed class PartialWriteTests
 {
@@ -24,13 +24,13 @@ public sealed class PartialWriteTests
                 new RecordKey(RecordKey.Mode, "a"), RegistryState.ToBytes(new SubjectMode("a", Levels.ReadWrite)));
         var records = Delete(state);
         Assert.Equal(3, records.Count);
-        for (var counting = 0; counting < records.Count; counting++)
+        for (var appliedCount = 0; appliedCount < records.Count; appliedCount++)
         {
-            var part = ApplyRecords(state, records.Take(counting));
-            var end = ApplyRecords(part, Delete(part));
-            Assert.Empty(end.LiveVersionsOf("a"));
-            Assert.Empty(end.Configs);
-            Assert.Empty(end.Modes);
+            var partialState = ApplyRecords(state, records.Take(appliedCount));
+            var finalState = ApplyRecords(partialState, Delete(partialState));
+            Assert.Empty(finalState.LiveVersionsOf("a"));
+            Assert.Empty(finalState.Configs);
+            Assert.Empty(finalState.Modes);
         }
 
         IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> Delete(RegistryState from) =>

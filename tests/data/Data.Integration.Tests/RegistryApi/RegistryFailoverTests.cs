@@ -22,18 +22,18 @@ public sealed class RegistryFailoverTests
         var registered = new Dictionary<int, string>();
         var number = 0;
         var isKilled = false;
-        var enough = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var stop = int.MaxValue;
+        var readyForKill = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var targetCount = int.MaxValue;
         var writing = Enumerable.Range(0, Writers).Select(writer => Task.Run(async () =>
         {
-            while (registered.Count < Volatile.Read(ref stop))
+            while (registered.Count < Volatile.Read(ref targetCount))
             {
                 var schema = Record($"User{Interlocked.Increment(ref number)}", "id:int");
                 var response =
                     await (writer % 2 == 0 ? first : second).PostAsync("/subjects/users/versions", Body(schema));
                 if (response.Status != 200)
                 {
-                    // A change may fail while there is no leader, and not otherwise.
+                    // A registration may fail only after the leader has been killed.
                     Assert.True(Volatile.Read(ref isKilled), response.Text);
                     continue;
                 }
@@ -43,15 +43,15 @@ public sealed class RegistryFailoverTests
                     registered.Add((int)response.Json["id"]!, schema);
                     if (registered.Count == BeforeTheKill)
                     {
-                        enough.SetResult();
+                        readyForKill.SetResult();
                     }
                 }
             }
         })).ToList();
-        await Task.WhenAny([enough.Task, .. writing]);
+        await Task.WhenAny([readyForKill.Task, .. writing]);
         Volatile.Write(ref isKilled, true);
         await broker.KillAsync(leader);
-        Volatile.Write(ref stop, registered.Count + AfterTheKill);
+        Volatile.Write(ref targetCount, registered.Count + AfterTheKill);
         await Task.WhenAll(writing);
 
         await using var later = await StartAsync(broker, first.Topic);

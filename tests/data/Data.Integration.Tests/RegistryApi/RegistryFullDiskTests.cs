@@ -56,26 +56,28 @@ public sealed class RegistryFullDiskTests
             Assert.NotEmpty(registered);
             Assert.Equal(registered[^1].Schema, (await registry.Schemas.GetAsync(registered[^1].Id)).Schema);
 
-            // The registry ends when its producer has sent the last record.
+            // Disposing the registry waits for its producer to send the last record, which needs free space.
             disk.Free();
         }
-        await using var later = MilenaClient.Connect(address);
-        await using var again = new LocalRegistry(RegistryInTest.WithoutTimeouts with { Topic = topic });
-        again.Open(later);
+        await using var newClient = MilenaClient.Connect(address);
+        await using var reopened = new LocalRegistry(RegistryInTest.WithoutTimeouts with { Topic = topic });
+        reopened.Open(newClient);
         foreach (var schema in registered)
         {
             Assert.Equal(
-                schema.Schema.CanonicalText, (await again.GetVersionAsync(schema.Subject!, 1)).Schema.CanonicalText);
+                schema.Schema.CanonicalText, (await reopened.GetVersionAsync(schema.Subject!, 1)).Schema.CanonicalText);
         }
 
-        // The schema that was refused may have been written all the same.
+        // The failed registration may still have been written, in which case it used up one ID.
         Assert.InRange(
-            (await again.RegisterAsync("after", CreateLargeSchema(MaxTries))).Id,
+            (await reopened.RegisterAsync("after", CreateLargeSchema(MaxTries))).Id,
             registered[^1].Id + 1,
             registered[^1].Id + 2);
     }
 
-    /// <summary>On a full disk, the producer would retry until the write times out.</summary>
+    /// <summary>
+    /// Registers a large schema. On a full disk the producer keeps retrying, so the clock is advanced until it times out.
+    /// </summary>
     private async Task<RegisteredSchema> RegisterOrTimeOutAsync(LocalRegistry registry, int number, Task diskFull)
     {
         var registering = RegisterAsync();
@@ -92,7 +94,7 @@ public sealed class RegistryFullDiskTests
             await registry.RegisterAsync($"subject-{number}", CreateLargeSchema(number));
     }
 
-    /// <summary>The node chooses the directory of each topic.</summary>
+    /// <summary>Opens registries on new topics until the node places one of the topics on the small disk.</summary>
     private async Task<OnDisk> OpenOnDiskAsync(MilenaClient client, SmallDisk disk)
     {
         for (var number = 1; ; number++)

@@ -25,13 +25,13 @@ internal sealed class RegistryInTest : IAsyncDisposable
         _server = server;
         Topic = topic;
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
-        // Old Java clients get responses that are short enough to be compared as text.
+        // Identify as an old Java client, which gets minimal responses that are easy to compare as text.
         Http.DefaultRequestHeaders.UserAgent.ParseAdd("Java/1.8.0_202");
     }
 
     /// <summary>
-    /// By the real clock, a read that takes a busy machine two seconds is served from memory, and misses what others
-    /// have written.
+    /// Options with a stopped clock. With the real clock, a read that takes two seconds on a busy machine would fall back
+    /// to the in-memory state and miss the writes of other registries.
     /// </summary>
     public static RegistryOptions WithoutTimeouts =>
         new() { Time = new FakeTimeProvider(), WriteTimeout = Wait.Timeout };
@@ -46,7 +46,7 @@ internal sealed class RegistryInTest : IAsyncDisposable
 
     public string Url => _server.Address.ToString().TrimEnd('/');
 
-    /// <param name="topic">Null for one of its own.</param>
+    /// <param name="topic">The schemas topic, or null to use a new one.</param>
     public static async Task<RegistryInTest> StartAsync(
         MilenaTestBroker broker, string? topic = null, RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
@@ -92,8 +92,8 @@ internal sealed class RegistryInTest : IAsyncDisposable
 
     public static JsonObject Body(string schema) => new() { ["schema"] = schema };
 
-    /// <summary>An Avro record.</summary>
-    /// <param name="fields">Each as JSON, or as <c>name:type</c>.</param>
+    /// <summary>Builds the schema of an Avro record.</summary>
+    /// <param name="fields">The fields, each given as JSON or as <c>name:type</c>.</param>
     public static string Record(string name, params string[] fields)
     {
         return $$"""{"type":"record","name":"{{name}}","fields":[{{string.Join(',', fields.Select(FormatField))}}]}""";
@@ -126,7 +126,7 @@ internal sealed record Response(int Status, string Text, string? MediaType)
 
     public IEnumerable<string> Texts => Json.AsArray().Select(node => (string)node!);
 
-    /// <summary>Asserts an error, and its body's shape.</summary>
+    /// <summary>Asserts the error code and the HTTP status (the code's first three digits). Returns the message.</summary>
     public string AssertError(int code)
     {
         Assert.Equal((code, code > 999 ? code / 100 : code), ((int?)Json["error_code"], Status));

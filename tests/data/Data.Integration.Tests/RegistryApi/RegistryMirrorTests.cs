@@ -7,6 +7,7 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
+/// <summary>Tests the mirror that copies schemas from a source registry to a target registry, and back.</summary>
 public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private const string Everything = "/schemas?deleted=true&subjectPrefix=:*:";
@@ -28,10 +29,10 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         await RegisterWithReferenceAsync(_source, "a-value", 2);
         await _source.DeleteAsync("/subjects/z-part/versions/1");
         await _source.RegisterAsync(":.other:a-value", "\"bytes\"");
-        var ruled = Body("\"string\"");
-        ruled["ruleSet"] = JsonNode.Parse(
+        var bodyWithRules = Body("\"string\"");
+        bodyWithRules["ruleSet"] = JsonNode.Parse(
             """{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"true"}]}""");
-        Assert.Equal(200, (await _source.PostAsync("/subjects/ruled/versions", ruled)).Status);
+        Assert.Equal(200, (await _source.PostAsync("/subjects/ruled/versions", bodyWithRules)).Status);
         await _source.PutAsync("/config/a-value", new JsonObject { ["compatibility"] = "FULL" });
 
         Assert.Empty(await CopyAsync());
@@ -40,6 +41,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
             Assert.Equal((await _source.GetAsync(path)).Text, (await _own.GetAsync(path)).Text);
         }
 
+        // A second copy writes nothing to either registry.
         var written = _own.Local.Log.State.NextOffset;
         Assert.Empty(await CopyAsync());
         Assert.Equal(written, _own.Local.Log.State.NextOffset);
@@ -65,17 +67,17 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
     public async Task A_schema_that_the_source_got_a_moment_ago_is_found_and_keeps_its_id()
     {
         GetOrCreateMirror();
-        var read = await _source.RegisterAsync("a-value", "\"int\"");
-        Assert.Equal("\"int\"", (string?)(await _own.GetAsync($"/schemas/ids/{read}")).Json["schema"]);
+        var sourceId = await _source.RegisterAsync("a-value", "\"int\"");
+        Assert.Equal("\"int\"", (string?)(await _own.GetAsync($"/schemas/ids/{sourceId}")).Json["schema"]);
         Assert.Equal(
             await _source.RegisterAsync("b-value", "\"long\""), await _own.RegisterAsync("b-value", "\"long\""));
-        var local = await _source.RegisterAsync(":.other:c", "\"bytes\"");
-        Assert.Equal("\"bytes\"", (await _own.Schemas.GetAsync(local, ":.other:c")).Schema.CanonicalText);
+        var idInOtherContext = await _source.RegisterAsync(":.other:c", "\"bytes\"");
+        Assert.Equal("\"bytes\"", (await _own.Schemas.GetAsync(idInOtherContext, ":.other:c")).Schema.CanonicalText);
         (await _own.GetAsync("/schemas/ids/99")).AssertError(40403);
 
         _link.IsDown = true;
         (await _own.GetAsync("/schemas/ids/99")).AssertError(50003);
-        Assert.Equal(read, await _own.RegisterAsync("a-value", "\"int\""));
+        Assert.Equal(sourceId, await _own.RegisterAsync("a-value", "\"int\""));
         Assert.True(await _own.RegisterAsync("d-value", "\"float\"") > RegistryMirror.FirstOwnId);
     }
 
@@ -112,7 +114,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
             ids.Add(
                 await RegisterWithReferenceAsync(
                     _source, $"a{round}-value", (await _source.GetAsync("/subjects/z-part/versions")).Numbers.Last()));
-            // At first only a part goes back, after which the source counts on.
+            // The first round copies only one subject back. The source then continues to assign its own IDs.
             var notes = await _mirrors[0].CopyAsync(_ => true, subject => round > 0 || subject == "z-part", default);
             Assert.DoesNotContain(notes, note => note.IsConflict);
         }
@@ -223,6 +225,7 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
 
     private Task<IReadOnlyList<SchemaNote>> CopyAsync() => GetOrCreateMirror().CopyAsync(_ => true, null, default);
 
+    /// <summary>The mirror's HTTP connection to the source. Counts writes and simulates failures.</summary>
     private sealed class Link() : DelegatingHandler(new SocketsHttpHandler())
     {
         public bool IsDown { get; set; }

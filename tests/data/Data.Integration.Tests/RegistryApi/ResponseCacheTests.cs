@@ -133,7 +133,9 @@ public sealed class ResponseCacheTests(MilenaFixture milena) : IClassFixture<Mil
         Assert.Equal(latest, await registry.GetAsync("/subjects/users/versions/latest"));
     }
 
-    /// <summary>Asserts that a service thread makes the response, and that none is needed to repeat it.</summary>
+    /// <summary>
+    /// Sends a request twice. Asserts a cache miss, which runs on a service thread, and then a hit, which does not.
+    /// </summary>
     private async Task CacheAsync(string path, string? body = null)
     {
         var first = await SendAsync(path, body);

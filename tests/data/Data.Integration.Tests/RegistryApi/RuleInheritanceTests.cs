@@ -5,8 +5,8 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// Serializers run the rules of the newest version, such as the encryption of fields. Producers that register their
-/// schema at each start know nothing of them.
+/// Serializers apply the rules of the latest version, such as field encryption. Producers register their schema at each
+/// start without those rules, and that must not remove the rules.
 /// </summary>
 public sealed class RuleInheritanceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {

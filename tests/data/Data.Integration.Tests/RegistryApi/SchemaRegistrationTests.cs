@@ -117,7 +117,7 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
         Assert.Equal(
             "address", (string?)(await registry.GetAsync("/schemas/ids/2")).Json["references"]![0]!["subject"]);
 
-        // Serializers know the schema with its references written out, and find it.
+        // Serializers send the schema with its references inlined. That text must map to the same ID.
         var resolved = (await registry.GetAsync("/schemas/ids/2/schema?format=resolved")).Text;
         Assert.Contains("street", resolved, StringComparison.Ordinal);
         Assert.Equal(2, await registry.RegisterAsync("person", resolved));
@@ -125,7 +125,7 @@ public sealed class SchemaRegistrationTests(MilenaFixture milena) : IClassFixtur
         (await registry.DeleteAsync("/subjects/address/versions/1")).AssertError(42206);
         (await registry.DeleteAsync("/subjects/address")).AssertError(42206);
 
-        // Data may still need a person's schema, and with it the address's.
+        // Existing data may still need the soft-deleted Person, so Address cannot be permanently deleted first.
         Assert.Equal([1], (await registry.DeleteAsync("/subjects/person")).Numbers);
         Assert.Equal([1], (await registry.DeleteAsync("/subjects/address")).Numbers);
         (await registry.DeleteAsync("/subjects/address?permanent=true")).AssertError(42206);

@@ -5,6 +5,10 @@ using Milena.SchemaRegistry.Storage;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
+/// <summary>
+/// Each record carries the offset at which its writer expected it. A record at any other offset lost a race with another
+/// writer and is ignored.
+/// </summary>
 public sealed class TopicReplayTests
 {
     private static readonly Guid Topic = new("11111111-2222-3333-4444-555555555555");
@@ -18,7 +22,7 @@ public sealed class TopicReplayTests
         Assert.Equal("\"int\"", replay.State.ById[new ContextId(".", 1)].Single().Schema);
         Assert.Equal(2, replay.State.NextOffset);
 
-        // Compaction would keep the second one.
+        // Compaction would keep the ignored record, so the key is unsettled until its valid value is written again.
         Assert.Equal([new RecordKey(RecordKey.Schema, "a", 1)], replay.Unsettled);
         replay.Apply(Record(replay, offset: 2, expected: 2, Version("a", id: 1, "\"int\"")));
         Assert.Empty(replay.Unsettled);

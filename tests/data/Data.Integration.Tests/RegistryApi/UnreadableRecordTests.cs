@@ -5,8 +5,8 @@ using Milena.SchemaRegistry.Storage;
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
 /// <summary>
-/// An exception other than the one for bad JSON ends the reading of the topic, and with it every later change, until
-/// the node restarts.
+/// An incomplete record must be treated like invalid JSON. Any other exception would stop the topic reader and block all
+/// later changes until the node restarts.
 /// </summary>
 public sealed class UnreadableRecordTests
 {

@@ -5,7 +5,7 @@ namespace Milena.Data.Integration.Tests.RegistryApi;
 
 public sealed class UnreadableVersionTests
 {
-    /// <summary>Topics hold schemas whose references are gone, or which an older registry took for valid.</summary>
+    /// <summary>A topic may hold schemas with deleted references, or invalid schemas that an older registry accepted.</summary>
     [Fact]
     public void An_old_version_that_cannot_be_read_keeps_no_new_one_out()
     {

@@ -10,7 +10,7 @@ public sealed class UnresponsiveClusterTests
     private readonly OutageClock _clock = new();
 
     /// <summary>
-    /// Consumers take 404 for final, and skip the record or stop. Any other registry may have given the id.
+    /// Another registry may have assigned the ID. Consumers treat 404 as final, and would skip the record or stop.
     /// </summary>
     [Fact]
     public async Task An_unknown_id_is_not_denied_without_asking_the_cluster()

@@ -54,7 +54,7 @@ public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixtu
             Content = content,
         };
 
-    /// <summary>Sends each piece at once, while the response is read.</summary>
+    /// <summary>Request content that flushes each chunk immediately, so the response can be read concurrently.</summary>
     private sealed class DuplexContent : HttpContent
     {
         private readonly PipeReader _pieces;

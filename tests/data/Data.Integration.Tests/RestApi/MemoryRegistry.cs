@@ -3,7 +3,7 @@ using Milena.Schemas;
 namespace Milena.Data.Integration.Tests.RestApi;
 
 /// <summary>
-/// A registry in the test's memory. It takes every valid schema: compatibility is the registry's own matter.
+/// An in-memory schema registry. It accepts every valid schema and does not check compatibility.
 /// </summary>
 internal sealed class MemoryRegistry : ISchemaRegistry
 {

@@ -11,13 +11,13 @@ namespace Milena.Data.Integration.Tests.RestApi;
 
 public sealed class NewTopicTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    /// <remarks>Clients that are notified that there is no such topic send the record again.</remarks>
+    /// <remarks>A "topic not found" error would make the client resend a record that is already in flight.</remarks>
     [Fact]
     public async Task A_record_on_its_way_to_a_new_topic_is_waited_for()
     {
         var time = new FakeTimeProvider();
         var options = new RestOptions { Time = time };
-        var asked = NewSignal();
+        var responseHeld = NewSignal();
         var released = NewSignal();
         var transport = new WatchedTransport
         {
@@ -26,32 +26,32 @@ public sealed class NewTopicTests(MilenaFixture milena) : IClassFixture<MilenaFi
         await using var rest = await RestInTest.StartAsync(
             milena.Broker, options, MilenaClient.Connect(transport, milena.Broker.BootstrapServers));
         var cluster = (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!;
-        var older = await SendWithDelayedResponseAsync(
+        var v2Response = await SendWithDelayedResponseAsync(
             () => rest.PostAsync(
                 $"/topics/{RestV2.NewName("late")}", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json));
-        Assert.Equal(0, (int?)older.Expect(200)["offsets"]![0]!["offset"]);
-        var newer = await SendWithDelayedResponseAsync(
+        Assert.Equal(0, (int?)v2Response.Expect(200)["offsets"]![0]!["offset"]);
+        var v3Response = await SendWithDelayedResponseAsync(
             () =>
                 rest.PostAsync(
                     $"/v3/clusters/{cluster}/topics/{RestV2.NewName("late")}/records",
                     new JsonObject { ["value"] = RestV2.Parse("""{"type":"JSON","data":1}""") }));
-        Assert.Equal(0, (int?)newer.Expect(200)["offset"]);
+        Assert.Equal(0, (int?)v3Response.Expect(200)["offset"]);
 
         async Task<T> SendWithDelayedResponseAsync<T>(Func<Task<T>> send)
         {
-            asked = NewSignal();
+            responseHeld = NewSignal();
             released = NewSignal();
             var response = send();
-            await asked.Task.InTime();
+            await responseHeld.Task.InTime();
             time.Advance(2 * options.CreationTimeout);
             released.SetResult();
             return await response;
         }
 
-        // The client may send the record again, where the broker is slow to lead the new topic. Then nothing holds it.
+        // The client may retry if the broker is not yet the new topic's leader. The retry's response is not delayed.
         Task HoldAsync()
         {
-            asked.TrySetResult();
+            responseHeld.TrySetResult();
             return released.Task;
         }
 

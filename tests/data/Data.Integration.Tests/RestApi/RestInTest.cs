@@ -9,7 +9,7 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi;
 
-/// <summary>A proxy of a test's broker with a schema registry, and a client that speaks plain HTTP with it.</summary>
+/// <summary>A REST proxy on a test broker, with an in-memory schema registry and an HTTP client.</summary>
 internal sealed class RestInTest : IAsyncDisposable
 {
     private readonly RestServer _server;
@@ -28,13 +28,13 @@ internal sealed class RestInTest : IAsyncDisposable
 
     public MemoryRegistry Schemas { get; } = new();
 
-    /// <summary>Without a slash at its end.</summary>
+    /// <summary>The proxy's base URL, without a trailing slash.</summary>
     public string Url => _server.Address.ToString().TrimEnd('/');
 
     /// <param name="options">
-    /// Null for those with which a read waits until there is something, however slow the machine is.
+    /// The proxy's options. The default has a long read timeout, so that reads return records even on a slow machine.
     /// </param>
-    /// <param name="client">Null for one that the broker makes.</param>
+    /// <param name="client">The client that the proxy uses, or null to create one.</param>
     public static async Task<RestInTest> StartAsync(
         MilenaTestBroker broker, RestOptions? options = null, MilenaClient? client = null)
     {
@@ -92,14 +92,14 @@ internal sealed record Response(int Status, string Text, string? MediaType, Uri?
 {
     public JsonNode Json => JsonNode.Parse(Text)!;
 
-    /// <summary>The body, after asserting the status.</summary>
+    /// <summary>Asserts the status and returns the parsed body.</summary>
     public JsonNode Expect(int status)
     {
         Assert.True(Status == status, $"{Status}: {Text}");
         return Text.Length == 0 ? new JsonObject() : Json;
     }
 
-    /// <summary>Asserts an error, and its body's shape.</summary>
+    /// <summary>Asserts the error code and the HTTP status (the code's first three digits). Returns the message.</summary>
     public string AssertError(int code)
     {
         Assert.Equal((code, code > 999 ? code / 100 : code), ((int?)Json["error_code"], Status));

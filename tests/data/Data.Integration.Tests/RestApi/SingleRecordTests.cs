@@ -39,6 +39,7 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
             var response = await (version == 3
                 ? cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records", json)
                 : cluster.Rest.SendAsync(HttpMethod.Post, $"/topics/{topic}", json, V2Json));
+            // Remove the offset and timestamp, which differ between requests.
             return response with { Text = Regex.Replace(response.Text, "\"(offset|timestamp)\":[^,}]*", "") };
         }
     }
@@ -99,7 +100,7 @@ public sealed class SingleRecordTests(MilenaFixture milena) : IClassFixture<Mile
         });
     }
 
-    /// <summary>The proxy reads it for a record's timestamp.</summary>
+    /// <summary>Reveals which thread handled a record, because the proxy reads the clock for its timestamp.</summary>
     private sealed class WatchedClock : TimeProvider
     {
         public string? LastThread { get; private set; }

@@ -11,7 +11,10 @@ internal enum Format
     Plain,
 }
 
-/// <summary>One type in one format, and the topic to which all ways write it.</summary>
+/// <summary>
+/// One cell of the round-trip test matrix: a data type in a format, and the topic to which every <see cref="Way"/> (an
+/// API that writes or reads records) writes it.
+/// </summary>
 internal sealed record Cell(Shape Shape, Format Format, string Topic)
 {
     /// <summary>The shape of a record's whole value.</summary>
@@ -53,7 +56,7 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
             .Select(value => Format == Format.Plain ? value : Shape.StructOf(value)),
     ];
 
-    /// <summary>Whether the format's specification has no place for a value, so that any way may refuse it.</summary>
+    /// <summary>Whether the format cannot represent the value, in which case any API may reject it.</summary>
     public bool Lacks(Shape leaf, object value) => value switch
     {
         float or double => IsJson && !double.IsFinite(Convert.ToDouble(value, null)),
@@ -82,7 +85,7 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
         _ => $"\"{shape.Kind.ToString().ToLowerInvariant()}\"",
     };
 
-    /// <summary>With the keywords by which Confluent's converter tells the types that JSON lacks.</summary>
+    /// <summary>Builds a JSON Schema, using the keywords of Confluent's converter for types that JSON lacks.</summary>
     private static string BuildJsonSchema(Shape shape) => shape.Kind switch
     {
         Kind.Boolean => """{"type":"boolean"}""",

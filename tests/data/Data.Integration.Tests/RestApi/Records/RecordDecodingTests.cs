@@ -43,6 +43,7 @@ public sealed class RecordDecodingTests
     {
         await _registry.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, "\"long\""));
         await _registry.RegisterAsync("b", new SchemaDefinition(SchemaFormat.Avro, "\"string\""));
+        // The wire format is a zero byte, the 4-byte schema ID and the Avro data.
         Assert.Equal("-1", await ReadAsync(EmbeddedFormat.Avro, [0, 0, 0, 0, 1, 1]));
         Assert.Equal("\"a\"", await ReadAsync(EmbeddedFormat.Avro, [0, 0, 0, 0, 2, 2, (byte)'a']));
         Assert.Equal(

@@ -25,11 +25,11 @@ public sealed class RecordDisplayTests
         var registry = new Failing { Error = error };
         await registry.Inner.RegisterAsync("a", new SchemaDefinition(SchemaFormat.Avro, "\"long\""));
         var text = new RecordText(new RecordCodecs(registry), registry, keyFormat: null, valueFormat: null);
-        Assert.Equal("BINARY", await TypeAsync());
+        Assert.Equal("BINARY", await GetDisplayedTypeAsync());
         registry.Error = null;
-        Assert.Equal("AVRO", await TypeAsync());
+        Assert.Equal("AVRO", await GetDisplayedTypeAsync());
 
-        async Task<string?> TypeAsync()
+        async Task<string?> GetDisplayedTypeAsync()
         {
             var json = new ArrayBufferWriter<byte>();
             await text.WriteAsync(
@@ -49,13 +49,13 @@ public sealed class RecordDisplayTests
         var choice = new SchemaChoice { Format = EmbeddedFormat.Avro, Text = "\"long\"" };
         await using var json = new Utf8JsonWriter(Stream.Null);
 
-        var ofWrite = await Assert.ThrowsAsync<RejectedException>(
+        var writeError = await Assert.ThrowsAsync<RejectedException>(
             () => codecs.FindWriterAsync("t", KeyOrValue.Value, choice).AsTask());
-        var ofRead = await Assert.ThrowsAsync<RejectedException>(
+        var readError = await Assert.ThrowsAsync<RejectedException>(
             () => codecs.WriteJsonAsync(json, EmbeddedFormat.Avro, KeyOrValue.Value, [0, 0, 0, 0, 1, 2], []).AsTask());
 
-        Assert.Equal(error, ofWrite.Status);
-        Assert.True(DataErrors.IsTransient(ofRead), "A consumer instance would skip the record.");
+        Assert.Equal(error, writeError.Status);
+        Assert.True(DataErrors.IsTransient(readError), "A consumer instance would skip the record.");
     }
 
     private sealed class Failing : ISchemaRegistry

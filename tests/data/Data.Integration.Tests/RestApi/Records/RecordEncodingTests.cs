@@ -116,6 +116,7 @@ public sealed class RecordEncodingTests
     public async Task The_text_of_a_schema_is_registered_under_the_subject_of_the_topic()
     {
         var choice = new SchemaChoice { Format = EmbeddedFormat.Avro, Text = User };
+        // A zero byte, the 4-byte schema ID 1, and the Avro string (length 3, zigzag-encoded as 6).
         Assert.Equal("\0\0\0\0\u0001\u0006Ann", await WriteTextAsync(choice, """{"name":"Ann"}"""));
         Assert.Equal(1, (await _registry.GetVersionAsync("users-value")).Id);
         Assert.Same(

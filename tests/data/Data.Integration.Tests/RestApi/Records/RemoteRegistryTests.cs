@@ -27,10 +27,12 @@ public sealed class RemoteRegistryTests
         var choice = new SchemaChoice { Format = EmbeddedFormat.Avro, Text = text, Id = id, Version = version };
         Assert.Equal(1, await FindIdAsync());
 
+        // While the registry is down, the cached ID is used.
         server.Reached = Task.FromException(new HttpRequestException("Connection refused."));
         time.Advance(TimeSpan.FromHours(1));
         Assert.Equal(1, await FindIdAsync());
 
+        // The registry recovers. ID 1 is deleted, and the schema now has ID 2.
         server.Reached = Task.CompletedTask;
         server.Id = 2;
         time.Advance(Second);
@@ -42,7 +44,7 @@ public sealed class RemoteRegistryTests
 
         Assert.Equal(2, await FindIdAsync());
 
-        // A silent registry delays only the writes of the first second.
+        // A registry that hangs delays only the writes of the first second.
         server.Reached = new TaskCompletionSource().Task;
         time.Advance(Second);
         var delayed = FindIdAsync();
@@ -54,11 +56,12 @@ public sealed class RemoteRegistryTests
             (await codecs.FindWriterAsync("users", KeyOrValue.Value, choice).AsTask().InTime()).Schema!.Id;
     }
 
-    /// <summary>Has one schema. All other ids are deleted.</summary>
+    /// <summary>A mock registry with one schema. It returns 404 for every other ID.</summary>
     private sealed class Registry : HttpMessageHandler
     {
         public int Id { get; set; } = 1;
 
+        /// <summary>Awaited by each request, so a faulted or pending task simulates an outage.</summary>
         public Task Reached { get; set; } = Task.CompletedTask;
 
         protected override async Task<HttpResponseMessage> SendAsync(

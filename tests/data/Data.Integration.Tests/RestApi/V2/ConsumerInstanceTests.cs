@@ -114,14 +114,14 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await rest.SendAsync(topic, "0");
         var instance = await rest.SubscribeAsync(group, topic);
         await rest.ReadAsync(instance, 1);
-        // The session of a silent member would last for 45 s.
+        // This is less than the session timeout of 45 s, so the group empties only if the instance leaves explicitly.
         milena.Broker.Clock.Advance(options.InstanceTimeout);
         await Wait.WhenAsync(
             milena.Broker.NextChangeAsync,
             async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0,
             expected: "the instance has left its group");
         (await rest.GetAsync($"{instance}/records")).AssertError(40403);
-        // Its client never polled again, and may have failed before it processed the record.
+        // The record is redelivered: the first client never polled again, so it may not have processed the record.
         Assert.Equal(["0"], (await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1)).Values());
     }
 

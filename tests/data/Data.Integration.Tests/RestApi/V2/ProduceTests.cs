@@ -59,6 +59,7 @@ public sealed class ProduceTests(MilenaFixture milena) : IClassFixture<MilenaFix
         var offsets = (await rest.PostAsync($"/topics/{topic}", body, RestV2.Json)).Expect(200)["offsets"]!.AsArray();
         Assert.Equal([0, null, null, 1], offsets.Select(offset => (long?)offset!["offset"]));
         Assert.Equal([null, 50002, 40402, null], offsets.Select(offset => (int?)offset!["error_code"]));
+        // The error states the size of the oversized record.
         Assert.Contains("2000026", (string)offsets[1]!["error"]!, StringComparison.Ordinal);
     }
 

@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V2;
 
-/// <summary>Speaks version 2 as Confluent's documentation shows it.</summary>
+/// <summary>Helpers for version 2 of the REST proxy API, as Confluent documents it.</summary>
 internal static class RestV2
 {
     public const string Plain = "application/vnd.kafka.v2+json";
@@ -56,7 +56,7 @@ internal static class RestV2
         response.Expect(200);
     }
 
-    /// <summary>Reads until so many records have come.</summary>
+    /// <summary>Polls until at least <paramref name="count"/> records have arrived.</summary>
     public static async Task<IReadOnlyList<JsonNode>> ReadAsync(
         this RestInTest rest, string instance, int count, string accept = Json, string query = "")
     {

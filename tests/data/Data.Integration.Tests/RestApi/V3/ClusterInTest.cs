@@ -4,14 +4,14 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
-/// <summary>A proxy, and the path of its cluster.</summary>
+/// <summary>A REST proxy with helpers that send v3 requests relative to the cluster's path.</summary>
 internal sealed class ClusterInTest(RestInTest rest, string id) : IAsyncDisposable
 {
     public RestInTest Rest => rest;
 
     public string Id => id;
 
-    /// <summary>Without the address.</summary>
+    /// <summary>The URL path of the cluster, without scheme and host.</summary>
     public string Path => $"/v3/clusters/{id}";
 
     public static async Task<ClusterInTest> StartAsync(MilenaTestBroker broker, RestOptions? options = null)
@@ -21,7 +21,7 @@ internal sealed class ClusterInTest(RestInTest rest, string id) : IAsyncDisposab
             rest, (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!);
     }
 
-    /// <param name="path">Below the cluster.</param>
+    /// <param name="path">A path relative to <see cref="Path"/>.</param>
     public Task<Response> GetAsync(string path) => rest.GetAsync(Path + path);
 
     public Task<Response> PostAsync(string path, JsonNode body) => rest.PostAsync(Path + path, body);
@@ -33,7 +33,7 @@ internal sealed class ClusterInTest(RestInTest rest, string id) : IAsyncDisposab
     public Task<Response> SendAsync(HttpMethod method, string path, string body) =>
         rest.SendAsync(method, Path + path, body);
 
-    /// <returns>A topic's name that no other test uses.</returns>
+    /// <returns>The unique name of the new topic.</returns>
     public async Task<string> CreateTopicAsync(int partitions = 1)
     {
         var name = $"topic-{Guid.NewGuid():N}";

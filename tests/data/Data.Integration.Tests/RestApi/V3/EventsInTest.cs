@@ -22,8 +22,8 @@ internal sealed class EventsInTest : IAsyncDisposable
 
     public string LastId => _parser.LastEventId;
 
-    /// <param name="path">Below the cluster.</param>
-    /// <param name="lastId">That of a client which comes back.</param>
+    /// <param name="path">A path relative to the cluster's path.</param>
+    /// <param name="lastId">The last event ID received, when reconnecting.</param>
     public static async Task<EventsInTest> OpenAsync(ClusterInTest cluster, string path, string? lastId = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(cluster.Rest.Url + cluster.Path + path));
@@ -47,7 +47,7 @@ internal sealed class EventsInTest : IAsyncDisposable
             ? (_events.Current.EventType, JsonNode.Parse(_events.Current.Data)!)
             : null;
 
-    /// <summary>The data of the next records.</summary>
+    /// <summary>Reads the next <paramref name="count"/> records and returns their values.</summary>
     public async Task<List<string>> ValuesAsync(int count)
     {
         var values = new List<string>();
@@ -63,7 +63,7 @@ internal sealed class EventsInTest : IAsyncDisposable
 
     public ValueTask DisposeAsync()
     {
-        // The enumerator may still wait for an event.
+        // The enumerator is not disposed, because it may still be waiting for an event.
         _response.Dispose();
         return ValueTask.CompletedTask;
     }

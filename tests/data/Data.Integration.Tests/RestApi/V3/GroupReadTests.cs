@@ -19,32 +19,32 @@ public sealed class GroupReadTests
         var admin = cluster.Rest.Client.Admin;
         var url = new Uri(
             $"{cluster.Rest.Url}{cluster.Path}/topics/{topic}/records?group={group}&from=beginning&limit={count}&timeout=300000");
-        using var hangingUp = new CancellationTokenSource();
+        using var disconnect = new CancellationTokenSource();
         await cluster.Rest.Client.SendAsync(topic, "k", "0");
-        var reading = cluster.Rest.Http.GetAsync(url, hangingUp.Token);
+        var reading = cluster.Rest.Http.GetAsync(url, disconnect.Token);
         await Wait.WhenAsync(
             broker.NextChangeAsync,
             async () => (await admin.DescribeGroupsAsync([group])).Values.GetValueOrDefault(group)
                 is { State: "Stable", Members.Count: 1 },
             expected: "the request is a member of the group");
+        // Stay one record below the limit, so that the response is never sent.
         for (var i = 1; i < count - 1; i++)
         {
             if (i % 8 == 0)
             {
-                // Members commit every few seconds. In all, less time passes than a session has: a heartbeat may be
-                // late.
+                // Trigger the periodic commit. The total stays below the session timeout, because a heartbeat may be late.
                 broker.Clock.Advance(TimeSpan.FromSeconds(6));
             }
 
             await cluster.Rest.Client.SendAsync(topic, "k", $"{i}");
-            for (var asked = 0; asked < 10; asked++)
+            for (var roundTrip = 0; roundTrip < 10; roundTrip++)
             {
-                // Meanwhile the record gets into the array.
+                // These calls only give the proxy time to add the record to its pending response.
                 await admin.ListGroupOffsetsAsync(group);
             }
         }
 
-        await hangingUp.CancelAsync();
+        await disconnect.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
         await Wait.WhenAsync(
             broker.NextChangeAsync, async () => (await admin.DescribeGroupAsync(group)).Members.Count == 0);

@@ -74,12 +74,12 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task A_precondition_that_is_not_one_version_appends_nothing()
     {
-        string[] tags =
+        string[] invalidTags =
         [
             "", " ", "-1", "\"", "\"\"", "\"-2\"", "\"-01\"", "\" -1\"", "W/\"-1\"", "\"-1\", \"0\"", "*",
             "\"99999999999999999999\"",
         ];
-        string[] others =
+        string[] invalidHeaders =
         [
             "If-None-Match:",
             "If-None-Match: \"5\"",
@@ -91,7 +91,7 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
             "Idempotency-Key: \"\"",
             "Idempotency-Key: a\r\nIdempotency-Key: b",
         ];
-        foreach (var headers in tags.Select(tag => $"If-Match: {tag}").Concat(others))
+        foreach (var headers in invalidTags.Select(tag => $"If-Match: {tag}").Concat(invalidHeaders))
         {
             using var request = await RawRequest.OpenAsync(
                 _cluster.Rest,
@@ -201,8 +201,8 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
 
         Assert.Equal("\"-1\"", (await GetAsync("key=a")).Tag);
         (await _cluster.GetAsync("/topics/missing/records:by-key?key=a")).AssertError(40403);
-        var plain = await _cluster.GetAsync($"/topics/{await _cluster.CreateTopicAsync()}/records:by-key?key=a");
-        Assert.Contains(KeyIndexes.Setting, plain.AssertError(40002));
+        var unindexedTopicResponse = await _cluster.GetAsync($"/topics/{await _cluster.CreateTopicAsync()}/records:by-key?key=a");
+        Assert.Contains(KeyIndexes.Setting, unindexedTopicResponse.AssertError(40002));
     }
 
     private static (int Status, string? Tag) StatusOf(Tagged response) => (response.Body.Status, response.Tag);
@@ -224,5 +224,6 @@ public sealed class KeyEndpointTests(MilenaFixture milena) : IClassFixture<Milen
         return new Tagged(new Response((int)response.StatusCode, text, null, null), response.Headers.ETag?.ToString());
     }
 
+    /// <summary>A response and its ETag.</summary>
     private sealed record Tagged(Response Body, string? Tag);
 }

@@ -7,7 +7,7 @@ namespace Milena.Data.Integration.Tests.RestApi.V3;
 [Trait("Set", "Full")]
 public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
-    /// <summary>The operations of version 3 that Confluent documents, below the cluster.</summary>
+    /// <summary>The v3 operations that Confluent documents, with paths relative to the cluster.</summary>
     private const string ConfluentOperations = """
         POST /acls:batch
         GET POST DELETE /acls
@@ -54,7 +54,7 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         foreach (var (method, path, _) in await ReadOperationsAsync(cluster))
         {
-            // Most of these resources do not exist, so an error may name the resource, but never the route.
+            // Most of these resources do not exist, so 404 is allowed, but not the "HTTP 40x" text of an unknown route.
             var sent = Parameter().Replace(path.Replace("{cluster_id}", cluster.Id).Replace("{broker_id}", "1"), "0");
             var response =
                 await cluster.Rest.SendAsync(new HttpMethod(method), sent, method is "GET" or "DELETE" ? null : "{}");

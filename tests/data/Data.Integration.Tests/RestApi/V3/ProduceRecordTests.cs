@@ -102,7 +102,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
         using var connection = await RawRequest.OpenAsync(cluster.Rest, $"{cluster.Path}/topics/{topic}/records");
         for (var i = 0; i < 3; i++)
         {
-            // In pieces that end anywhere.
+            // The chunks split the record inside a string and inside an escape sequence.
             await connection.SendChunkAsync("{\"value\":{\"type\":\"STR");
             await connection.SendChunkAsync("ING\",\"data\":\"x\\");
             await connection.SendChunkAsync("\"}\"}}");
@@ -152,9 +152,9 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             responses.Where((_, index) => index % 2 == 0),
             response => Assert.StartsWith("Bad Request: ", (string?)response["message"]));
 
-        var others = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records",
+        var moreResponses = ParseResponseLines(await cluster.SendAsync(HttpMethod.Post, $"/topics/{topic}/records",
             $$$"""{"partition_id":-1}{"partition_id":7,"value":null}{"value":{"data":"no schema"}}{"value":{"type":"STRING","data":"{{{new string('a', 2 << 20)}}}"}}{"value":{"type":"STRING","data":"{{{new string('a', 5 << 20)}}}"}}{{{good}}}"""));
-        Assert.Equal([40402, 40403, 42207, 413, 413, 200], others.Select(response => (int)response["error_code"]!));
+        Assert.Equal([40402, 40403, 42207, 413, 413, 200], moreResponses.Select(response => (int)response["error_code"]!));
     }
 
     [Theory]
@@ -206,7 +206,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             await cluster.Rest.Schemas.RegisterAsync($"{topic}-value", new SchemaDefinition(SchemaFormat.Avro, text));
         await cluster.Rest.Schemas.RegisterAsync("other", new SchemaDefinition(SchemaFormat.Avro, text));
         var schema = JsonValue.Create(text).ToJsonString();
-        string[] ways =
+        string[] schemaSelectors =
         [
             "",
             $$""" "schema_id":{{registered.Id}},""",
@@ -219,7 +219,7 @@ public sealed class ProduceRecordTests(MilenaFixture milena) : IClassFixture<Mil
             await cluster.SendAsync(
                 HttpMethod.Post,
                 $"/topics/{topic}/records",
-                string.Concat(ways.Select(way => "{\"value\":{" + way + "\"data\":{\"id\":3}}}"))));
+                string.Concat(schemaSelectors.Select(way => "{\"value\":{" + way + "\"data\":{\"id\":3}}}"))));
         Assert.All(
             responses,
             response =>

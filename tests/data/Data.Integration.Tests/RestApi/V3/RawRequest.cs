@@ -5,8 +5,8 @@ using Milena.Support;
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
 /// <summary>
-/// A POST whose body is sent in pieces, while its response is read: <see cref="HttpClient"/> reads nothing before it
-/// has sent all.
+/// A raw HTTP request whose body can be sent in chunks while the response is being read. <see cref="HttpClient"/> reads
+/// the response only after it has sent the whole body.
 /// </summary>
 internal sealed class RawRequest : IDisposable
 {
@@ -25,13 +25,13 @@ internal sealed class RawRequest : IDisposable
 
     public Task SendChunkAsync(string text) => SendAsync($"{Encoding.UTF8.GetByteCount(text):x}\r\n{text}\r\n");
 
-    /// <summary>The next line of the response that fits, also among its headers and the sizes of its pieces.</summary>
-    public async Task<string> ReadLineAsync(Func<string, bool> fits)
+    /// <summary>Returns the next matching line of the raw response, which includes headers and chunk sizes.</summary>
+    public async Task<string> ReadLineAsync(Func<string, bool> predicate)
     {
         while (true)
         {
             var line = await _reader.ReadLineAsync().InTime() ?? throw new IOException("The connection was closed.");
-            if (fits(line))
+            if (predicate(line))
             {
                 return line;
             }

@@ -4,12 +4,12 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V3;
 
-/// <summary>An error of one record stands in its response, and the others are written.</summary>
+/// <summary>A record that fails gets an error in its own response. The other records are still written.</summary>
 public sealed class RecordErrorTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     private const string Good = """{"type":"STRING","data":"good"}""";
 
-    /// <summary>The escape is half of a surrogate pair, and no character.</summary>
+    /// <summary>Binary data that contains half of a surrogate pair.</summary>
     private const string Half = """{"type":"BINARY","data":"\ud83d"}""";
 
     [Fact]
@@ -41,13 +41,13 @@ public sealed class RecordErrorTests(MilenaFixture milena) : IClassFixture<Milen
         await cluster.Rest.Client.Admin.CreateTopicAsync(
             topic, 1, 1, new Dictionary<string, string> { ["cleanup.policy"] = "compact" });
         // Records without a key cannot be compacted.
-        int[] bad = [30, 31, 77];
+        int[] keylessIndexes = [30, 31, 77];
         var responses = await SendAsync(
             cluster,
             topic,
             Enumerable.Range(0, 100)
-                .Select(i => bad.Contains(i) ? $$"""{"value":{{Good}}}""" : $$"""{"key":{{Good}},"value":{{Good}}}"""));
-        Assert.Equal(bad, Enumerable.Range(0, responses.Count).Where(i => (int)responses[i]["error_code"]! != 200));
+                .Select(i => keylessIndexes.Contains(i) ? $$"""{"value":{{Good}}}""" : $$"""{"key":{{Good}},"value":{{Good}}}"""));
+        Assert.Equal(keylessIndexes, Enumerable.Range(0, responses.Count).Where(i => (int)responses[i]["error_code"]! != 200));
         Assert.Equal(Enumerable.Range(0, 97),
             responses.Where(response => (int)response["error_code"]! == 200)
                 .Select(response => (int)response["offset"]!));

@@ -45,11 +45,11 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         await cluster.Rest.Client.Producer.FlushAsync();
         var seen = new List<string>();
         string? id = null;
-        foreach (var some in new[] { 1, 50, 3, 146, 100 })
+        foreach (var recordsToRead in new[] { 1, 50, 3, 146, 100 })
         {
             await using var events =
                 await EventsInTest.OpenAsync(cluster, $"/topics/{topic}/records?from=beginning", id);
-            seen.AddRange(await events.ValuesAsync(some));
+            seen.AddRange(await events.ValuesAsync(recordsToRead));
             id = events.LastId;
         }
 
@@ -171,11 +171,11 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
             milena.Broker.NextChangeAsync,
             async () => (await cluster.Rest.Client.Admin.DescribeGroupAsync($"g-{topic}")).Members.Count == 0);
 
-        // What was not committed yet, the group reads again; a client that comes back does not.
+        // The group redelivers uncommitted records, except to a client that reconnects with its last event ID.
         await SendAsync(cluster, topic, 1, "c");
-        await using (var back = await EventsInTest.OpenAsync(cluster, path, id))
+        await using (var reconnected = await EventsInTest.OpenAsync(cluster, path, id))
         {
-            Assert.Equal(["c"], await back.ValuesAsync(1));
+            Assert.Equal(["c"], await reconnected.ValuesAsync(1));
         }
 
         await using var whole = await EventsInTest.OpenAsync(cluster, $"{path}&limit=3");
@@ -189,7 +189,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     [Fact]
     public async Task A_client_that_does_not_read_holds_nothing_up_but_itself()
     {
-        // 40 MB in all, more than the buffers on the way hold.
+        // 40 MB in total, which exceeds the buffers between the proxy and the client.
         const int count = 4_000;
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         var topic = await cluster.CreateTopicAsync();
@@ -253,7 +253,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
         await SendAsync(cluster, topic, 0, "a");
         var reading = cluster.GetAsync($"/topics/{topic}/records?group=g&from=beginning&limit=1");
         await WaitForAsync("PreparingRebalance");
-        // Longer than arrays otherwise wait for records.
+        // Exceed the time that a JSON read normally waits for records.
         time.Advance(TimeSpan.FromSeconds(2));
         await WaitForAsync("PreparingRebalance");
         broker.Clock.Advance(TimeSpan.FromSeconds(30));
@@ -278,7 +278,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
 
         var url = $"{cluster.Rest.Url}{cluster.Path}/topics/{topic}/records?from=beginning&limit=3&value_format=string";
         Assert.Equal("v0v1v2", await ReadAsync(60_000));
-        // On a slow machine, nothing may be there in time.
+        // On a slow machine a read may time out empty, so repeat it.
         var rest = "";
         await Wait.UntilAsync(async () => (rest += await ReadAsync(500)).Length >= "v3v4".Length, expected: "the rest");
         Assert.Equal("v3v4", rest);

@@ -7,7 +7,10 @@ using Milena.Data.Integration.Tests.RoundTrips.Ways;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
-/// <summary>Avro's own library, on the types beneath the logical ones, where it has no limits.</summary>
+/// <summary>
+/// Writes and reads with the Apache Avro library. Logical types are replaced by their underlying types, for which the
+/// library supports the full range of values.
+/// </summary>
 internal sealed class ApacheAvro(TestNode node) : Way(node)
 {
     private readonly ConcurrentDictionary<string, Schema> _schemas = [];
@@ -18,7 +21,7 @@ internal sealed class ApacheAvro(TestNode node) : Way(node)
 
     public override object Shown(Cell cell, Shape leaf, object value) => Spelling.InAvro(leaf, value);
 
-    /// <summary>A tree as the library's objects.</summary>
+    /// <summary>Converts nested lists and dictionaries to the library's generic objects.</summary>
     public static object? DatumOf(Schema schema, object? tree)
     {
         switch (schema, tree)
@@ -65,6 +68,7 @@ internal sealed class ApacheAvro(TestNode node) : Way(node)
 
     protected override async Task<object?> ReadAsync(Cell cell, byte[] bytes)
     {
+        // The wire format is a zero byte, the 4-byte schema ID and the Avro data.
         var registered = await Node.Registry.GetAsync(
             Confluent.Kafka.Deserializers.Int32.Deserialize(bytes.AsSpan(1, 4), false, default));
         var schema = _schemas.GetOrAdd(registered.Schema.CanonicalText, WithoutLogicalTypes);

@@ -10,13 +10,13 @@ using Kafka = Confluent.Kafka;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
-/// <summary>Confluent's serializers for .NET: those of plain values, and Avro with its logical types.</summary>
+/// <summary>Writes and reads with Confluent's .NET serializers for primitives and for Avro with logical types.</summary>
 internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposable
 {
     private readonly CachedSchemaRegistryClient _registry =
         new(new SchemaRegistryConfig { Url = $"{node.Running.AddressOf(RegistryModule.Port)}" });
 
-    // For each cell, because their caches take schemas that differ only in a logical type for the same.
+    // One pair per cell, because the serializers' caches confuse schemas that differ only in a logical type.
     private readonly ConcurrentDictionary<Cell, (AvroSerializer<GenericRecord> Writer, AvroDeserializer<GenericRecord> Reader)> _avro = [];
 
     // The library has no logical types within arrays and maps.
@@ -25,7 +25,8 @@ internal sealed class ConfluentSerializers(TestNode node) : Way(node), IDisposab
 
     public override bool Reads(Cell cell) => Writes(cell);
 
-    // It has only the times of .NET, and writes timestamps through a double, which loses a millisecond in late years.
+    // The library supports only .NET's range of times. It also converts timestamps through a double when writing, which
+    // loses a millisecond for dates far from 1970.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
         Spelling.IsFar(leaf, value)
         || (writer == this && leaf.Kind == Kind.Timestamp && Math.Abs((long)value) > 1L << 42);

@@ -4,7 +4,8 @@ using Milena.Data.Integration.Tests.RoundTrips.Ways;
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
 /// <summary>
-/// Google's coded streams, led by the shape: the library for .NET has no messages without generated classes.
+/// Writes and reads Protobuf field by field with Google's coded streams, because Google's .NET library supports whole
+/// messages only through generated classes.
 /// </summary>
 internal sealed class GoogleProtobuf(TestNode node) : Way(node)
 {
@@ -14,7 +15,7 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
 
     public override object Taken(Cell cell, Shape leaf, object value) => value;
 
-    /// <summary>A message of a decimal or time has its fields by their numbers.</summary>
+    /// <summary>Decimals and times are messages, which are read as dictionaries keyed by field number.</summary>
     public override object Shown(Cell cell, Shape leaf, object value) =>
         IsMessage(leaf)
             ? Spelling.MessageOf(leaf, value).ToDictionary(field => $"{field.Number}", field => (object?)field.Value)
@@ -25,6 +26,7 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
 
     protected override Task<object?> ReadAsync(Cell cell, byte[] bytes)
     {
+        // The 5-byte schema ID prefix is followed by the message index, where 0 selects the schema's first message.
         Assert.Equal(0, bytes[5]);
         return Task.FromResult<object?>(ReadMessage(cell.Row, bytes[6..]));
     }
@@ -52,22 +54,22 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
     }
 
     /// <summary>
-    /// Writes zeros too, and lists unpacked. Milena's writers do neither, and readers have to take both.
+    /// Writes default values explicitly and lists unpacked. Milena's writers do neither, but its readers must accept both.
     /// </summary>
-    private static void WriteField(CodedOutputStream to, int number, Shape shape, object? value)
+    private static void WriteField(CodedOutputStream output, int number, Shape shape, object? value)
     {
         switch (shape.Kind, value)
         {
             case (_, null):
                 return;
             case (Kind.Optional or Kind.Array, _):
-                (value as List<object?> ?? [value]).ForEach(item => WriteField(to, number, shape.Inner!, item));
+                (value as List<object?> ?? [value]).ForEach(item => WriteField(output, number, shape.Inner!, item));
                 return;
             case (Kind.Map, Dictionary<string, object?> map):
                 foreach (var (key, item) in map)
                 {
                     WriteField(
-                        to,
+                        output,
                         number,
                         new(Kind.Bytes),
                         EncodeFields([(1, new(Kind.Text), key), (2, shape.Inner!, item)]).ToByteArray());
@@ -76,17 +78,17 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
                 return;
         }
 
-        to.WriteTag(number, WireTypeOf(shape));
+        output.WriteTag(number, WireTypeOf(shape));
         Action write = value switch
         {
-            _ when IsMessage(shape) => () => to.WriteBytes(EncodeMessage(shape, value)),
-            string symbol when shape.Kind == Kind.Enum => () => to.WriteEnum(Array.IndexOf(Shape.Symbols, symbol)),
-            string text => () => to.WriteString(text),
-            byte[] bytes => () => to.WriteBytes(ByteString.CopyFrom(bytes)),
-            bool flag => () => to.WriteBool(flag),
-            float real => () => to.WriteFloat(real),
-            double real => () => to.WriteDouble(real),
-            _ => () => to.WriteInt64((long)value),
+            _ when IsMessage(shape) => () => output.WriteBytes(EncodeMessage(shape, value)),
+            string symbol when shape.Kind == Kind.Enum => () => output.WriteEnum(Array.IndexOf(Shape.Symbols, symbol)),
+            string text => () => output.WriteString(text),
+            byte[] bytes => () => output.WriteBytes(ByteString.CopyFrom(bytes)),
+            bool flag => () => output.WriteBool(flag),
+            float real => () => output.WriteFloat(real),
+            double real => () => output.WriteDouble(real),
+            _ => () => output.WriteInt64((long)value),
         };
         write();
     }
@@ -113,21 +115,21 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
         var item =
             shape.Kind switch { Kind.Optional or Kind.Array => shape.Inner!, Kind.Map => new(Kind.Bytes), _ => shape };
         var items = new List<object?>();
-        using var from = new CodedInputStream(message);
-        while (from.ReadTag() is not 0 and var tag)
+        using var input = new CodedInputStream(message);
+        while (input.ReadTag() is not 0 and var tag)
         {
             if (WireFormat.GetTagFieldNumber(tag) != number)
             {
-                from.SkipLastField();
+                input.SkipLastField();
             }
             else if (WireFormat.GetTagWireType(tag) == WireTypeOf(item))
             {
-                items.Add(ReadValue(from, item));
+                items.Add(ReadValue(input, item));
             }
             else
             {
                 Assert.Equal(Kind.Array, shape.Kind);
-                using var packed = new CodedInputStream(from.ReadBytes().ToByteArray());
+                using var packed = new CodedInputStream(input.ReadBytes().ToByteArray());
                 while (!packed.IsAtEnd)
                 {
                     items.Add(ReadValue(packed, item));
@@ -142,19 +144,20 @@ internal sealed class GoogleProtobuf(TestNode node) : Way(node)
                 .ToDictionary(
                     entry => (string)ReadField(entry, 1, new(Kind.Text))!, entry => ReadField(entry, 2, shape.Inner!)),
             _ when items.Count > 0 || shape.Kind == Kind.Optional || IsMessage(shape) => items.SingleOrDefault(),
+            // An absent scalar field has its default value, which is what zero bytes decode to.
             _ => ReadValue(new CodedInputStream(new byte[8]), shape),
         };
     }
 
-    private static object ReadValue(CodedInputStream from, Shape shape) => shape.Kind switch
+    private static object ReadValue(CodedInputStream input, Shape shape) => shape.Kind switch
     {
-        _ when IsMessage(shape) => ReadMessage(shape, from.ReadBytes().ToByteArray()),
-        Kind.Boolean => from.ReadBool(),
-        Kind.Float => from.ReadFloat(),
-        Kind.Double => from.ReadDouble(),
-        Kind.Text => from.ReadString(),
-        Kind.Bytes => from.ReadBytes().ToByteArray(),
-        Kind.Enum => Shape.Symbols[from.ReadEnum()],
-        _ => from.ReadInt64(),
+        _ when IsMessage(shape) => ReadMessage(shape, input.ReadBytes().ToByteArray()),
+        Kind.Boolean => input.ReadBool(),
+        Kind.Float => input.ReadFloat(),
+        Kind.Double => input.ReadDouble(),
+        Kind.Text => input.ReadString(),
+        Kind.Bytes => input.ReadBytes().ToByteArray(),
+        Kind.Enum => Shape.Symbols[input.ReadEnum()],
+        _ => input.ReadInt64(),
     };
 }
