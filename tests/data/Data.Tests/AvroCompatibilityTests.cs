@@ -125,8 +125,8 @@ public sealed class AvroCompatibilityTests
             "several fields"
         },
         {
-            // Whether A reads A rests on B reading B, which rests on A again. That A fails must reach what was
-            // concluded of B meanwhile.
+            // A and B refer to each other, so B is checked on the assumption that A is compatible. When A turns out to
+            // be incompatible, the result for B must be revised.
             "failure within a recursion",
             """
             [{"type":"record","name":"A","fields":[{"name":"b","type":["null",{"type":"record","name":"B","fields":[{"name":"a","type":["null","A"]}]}]},

@@ -41,7 +41,7 @@ public sealed class AvroDataTests
         """["null",{"type":"record","name":"n.R","fields":[{"name":"a","type":"int"}]}]""",
         """{"a":1}""",
         """{"n.R":{"a":1}}""")]
-    // What the encoding itself accepts has its meaning.
+    // This could also be a map, but input that is valid in Avro's JSON encoding keeps its standard meaning.
     [InlineData("""["string",{"type":"map","values":"string"}]""", """{"string":"a"}""", """{"string":"a"}""")]
     public void A_branch_need_not_be_named_where_one_alone_fits(string union, string json, string read)
     {

@@ -8,7 +8,7 @@ using Milena.Schemas;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// The promise of a compatibility check, with Apache.Avro as the judge: what it allows, a reader can read.
+/// Changes random schemas, and verifies with Apache.Avro that data stays readable whenever the compatibility check passes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class AvroEvolutionTests
@@ -26,15 +26,15 @@ public sealed class AvroEvolutionTests
         {
             var schemas = new RandomAvro(random);
             var older = schemas.Record(depth: 4);
-            string oldText = older.ToJsonString(), newText = schemas.Evolve(older).ToJsonString();
-            // Either reads the other's data, as the two kinds of compatibility promise.
+            string writerText = older.ToJsonString(), readerText = schemas.Evolve(older).ToJsonString();
+            // Swap the schemas at random to cover both backward and forward compatibility.
             var isReaderOlder = random.Next(2) == 0;
-            (oldText, newText) = isReaderOlder ? (newText, oldText) : (oldText, newText);
+            (writerText, readerText) = isReaderOlder ? (readerText, writerText) : (writerText, readerText);
             ParsedSchema writer, reader;
             try
             {
-                writer = ParsedSchema.Parse(SchemaFormat.Avro, oldText);
-                reader = ParsedSchema.Parse(SchemaFormat.Avro, newText);
+                writer = ParsedSchema.Parse(SchemaFormat.Avro, writerText);
+                reader = ParsedSchema.Parse(SchemaFormat.Avro, readerText);
             }
             catch (InvalidSchemaException)
             {
@@ -59,7 +59,7 @@ public sealed class AvroEvolutionTests
             }
             catch (Exception exception)
             {
-                Assert.Fail($"{exception}\nwriter: {oldText}\nreader: {newText}");
+                Assert.Fail($"{exception}\nwriter: {writerText}\nreader: {readerText}");
             }
         }
 
@@ -75,18 +75,18 @@ public sealed class AvroEvolutionTests
             var data = new MemoryStream();
             new GenericDatumWriter<object>(writer).Write(GenerateDatum(writer, random, 0)!, new BinaryEncoder(data));
             data.Position = 0;
-            var judged = ResolveWithApacheAvro(writer, reader, data);
-            Assert.True(judged != null || isReaderOlder, "The judge does not read the data.");
+            var referenceData = ResolveWithApacheAvro(writer, reader, data);
+            Assert.True(referenceData != null || isReaderOlder, "The judge does not read the data.");
 
             // This project's codec reads and writes the same bytes.
             Assert.True(ownWriter.IsData(data.ToArray()));
             Assert.Equal(data.ToArray(), ownWriter.Write(ownWriter.Read(data.ToArray())));
             var resolvedData = ownReader.Write(resolved.ReadText(data.ToArray()));
-            Assert.Equal(ValueOf(ownReader.Read(judged ?? resolvedData)), ValueOf(ownReader.Read(resolvedData)));
+            Assert.Equal(ValueOf(ownReader.Read(referenceData ?? resolvedData)), ValueOf(ownReader.Read(resolvedData)));
         }
     }
 
-    /// <returns>What was read, as data of the reader; null where the judge does not know how.</returns>
+    /// <returns>The data re-encoded with the reader schema, or null if Apache.Avro cannot resolve the schemas.</returns>
     private static byte[]? ResolveWithApacheAvro(Schema writer, Schema reader, MemoryStream data)
     {
         object read;
@@ -102,9 +102,9 @@ public sealed class AvroEvolutionTests
 
         Assert.Equal(data.Length, data.Position);
         // The reader does not check the types of what it returns; writing does.
-        var again = new MemoryStream();
-        new GenericDatumWriter<object>(reader).Write(read, new BinaryEncoder(again));
-        return again.ToArray();
+        var reencoded = new MemoryStream();
+        new GenericDatumWriter<object>(reader).Write(read, new BinaryEncoder(reencoded));
+        return reencoded.ToArray();
     }
 
     /// <summary>
@@ -150,9 +150,9 @@ public sealed class AvroEvolutionTests
                 return Enumerable.Range(0, random.Next(3))
                     .ToDictionary(i => $"k{i}", _ => GenerateDatum(map.ValueSchema, random, depth + 1));
             case UnionSchema union:
-                // A branch without parts ends a recursion.
-                var end = Math.Max(0, union.Schemas.ToList().FindIndex(branch => branch.Tag < Schema.Type.Record));
-                return GenerateDatum(union[depth > 12 ? end : random.Next(union.Count)], random, depth + 1);
+                // Beyond a certain depth, choose a primitive branch to end the recursion.
+                var primitiveBranch = Math.Max(0, union.Schemas.ToList().FindIndex(branch => branch.Tag < Schema.Type.Record));
+                return GenerateDatum(union[depth > 12 ? primitiveBranch : random.Next(union.Count)], random, depth + 1);
             default:
                 return schema.Tag switch
                 {

@@ -23,7 +23,7 @@ public sealed class AvroSchemaTextTests
             """{"type":"record","name":"R","namespace":"n","fields":[{"name":"e","type":{"type":"enum","name":"E","symbols":["A"],"default":"A"}},{"name":"f","type":{"type":"fixed","name":"F","namespace":"","size":2}}]}""",
             """{"type":"record","name":"R","namespace":"n","fields":[{"name":"e","type":{"type":"enum","name":"E","symbols":["A"],"default":"A"}},{"name":"f","type":{"type":"fixed","name":"F","namespace":"","size":2}}]}"""
         },
-        // A type that is used before it is defined is defined where it is used first.
+        // The definition of a forward-referenced type moves to its first use.
         {
             """[{"type":"record","name":"A","fields":[{"name":"b","type":"B"}]},{"type":"record","name":"B","fields":[]}]""",
             """[{"type":"record","name":"A","fields":[{"name":"b","type":{"type":"record","name":"B","fields":[]}}]},"B"]"""
@@ -110,7 +110,7 @@ public sealed class AvroSchemaTextTests
             true
         },
         { """{"type":"record","name":"S","fields":[{"name":"x","type":"int"}]}""", "{}", false },
-        // Such a default holds itself, and has no end.
+        // This default would contain itself recursively.
         { "\"R\"", "{}", false },
     };
 
@@ -196,11 +196,11 @@ public sealed class AvroSchemaTextTests
         const string text = "{\"type\": \"enum\",\r\n\"name\": \"E\", \"doc\": \"für ☃\",\r\n\"symbols\": []}";
         Encoding[] encodings =
         [
-            new UTF8Encoding(true),
+            new UTF8Encoding(encoderShouldEmitUTF8Identifier: true),
             Encoding.Unicode,
             Encoding.BigEndianUnicode,
-            new UTF32Encoding(false, true),
-            new UTF32Encoding(true, true)
+            new UTF32Encoding(bigEndian: false, byteOrderMark: true),
+            new UTF32Encoding(bigEndian: true, byteOrderMark: true)
         ];
         foreach (var encoding in encodings)
         {

@@ -30,6 +30,6 @@ internal static class Conversions
         return Encoding.UTF8.GetString(text.WrittenSpan);
     }
 
-    /// <summary>The same JSON with the same white space and escapes.</summary>
+    /// <summary>Normalizes white space and escapes, so that JSON texts can be compared.</summary>
     public static string Normalized(string json) => JsonSerializer.Serialize(JsonDocument.Parse(json).RootElement);
 }

@@ -4,7 +4,8 @@ using Milena.Schemas;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// Damaged data is refused with a <see cref="FormatException"/> and nothing else, by the check as by the reader.
+/// Reading corrupt data either succeeds or throws a <see cref="FormatException"/>, and <c>IsData</c> agrees with the
+/// reader.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class DamagedDataTests
@@ -65,7 +66,7 @@ public sealed class DamagedDataTests
             }
             catch (FormatException exception)
             {
-                // JSON may have escapes that are no characters, where no rule looks at them.
+                // For JSON, IsData accepts invalid Unicode escapes in strings that no schema keyword inspects.
                 Assert.True(
                     !isData || format == SchemaFormat.Json,
                     $"The check accepts what was not read: {Convert.ToHexString(data)} {exception}");

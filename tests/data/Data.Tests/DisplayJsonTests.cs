@@ -5,7 +5,7 @@ using Milena.Schemas;
 
 namespace Milena.Data.Tests;
 
-/// <summary>The JSON that the console and the command line show, and take back.</summary>
+/// <summary>Tests the readable JSON that the console and the command line display and accept as input.</summary>
 public sealed class DisplayJsonTests
 {
     [Theory]
@@ -40,6 +40,7 @@ public sealed class DisplayJsonTests
             SchemaFormat.Avro, """["null",{"type":"bytes","logicalType":"decimal","precision":10,"scale":2}]""")
             .CreateJsonCodec();
 
+        // Union branch 1 and length 2 (both zigzag-encoded), then 12345 = 0x3039. As raw bytes, that is the text "09".
         Assert.Equal([2, 4, 0x30, 0x39], Write(codec, "123.45"));
         Assert.Equal([2, 4, 0x30, 0x39], Write(codec, "\"09\""));
         Assert.Contains(
@@ -47,13 +48,13 @@ public sealed class DisplayJsonTests
             Assert.Throws<FormatException>(() => Write(codec, "\"123.45\"")).Message,
             StringComparison.Ordinal);
 
-        var sized = ParsedSchema.Parse(
+        var fixedCodec = ParsedSchema.Parse(
             SchemaFormat.Avro,
             """{"type":"fixed","name":"F","size":4,"logicalType":"decimal","precision":8,"scale":2}""")
             .CreateJsonCodec();
         Assert.Contains(
             "without quotes",
-            Assert.Throws<FormatException>(() => Write(sized, "\"1.25\"")).Message,
+            Assert.Throws<FormatException>(() => Write(fixedCodec, "\"1.25\"")).Message,
             StringComparison.Ordinal);
     }
 

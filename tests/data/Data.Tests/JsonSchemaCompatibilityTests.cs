@@ -260,8 +260,8 @@ public sealed class JsonSchemaCompatibilityTests
     [Fact]
     public void The_lenient_policy_lets_optional_properties_come_and_go()
     {
-        var two = """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}""";
-        Assert.Empty(Parse(two).FindProblemsReading(Parse(Open), new ReadingCheck(Lenient: true)));
+        var withTwoProperties = """{"type":"object","properties":{"a":{"type":"string"},"b":{"type":"string"}}}""";
+        Assert.Empty(Parse(withTwoProperties).FindProblemsReading(Parse(Open), new ReadingCheck(Lenient: true)));
         Assert.Empty(
             Parse("""{"type":"object","additionalProperties":false}""")
                 .FindProblemsReading(Parse(Closed), new ReadingCheck(Lenient: true)));

@@ -131,7 +131,6 @@ public sealed class JsonSchemaDataTests
     public static TheoryData<int> Seeds() =>
         new(Enumerable.Range(0, Environment.GetEnvironmentVariable("PROFILE") == "nightly" ? 400 : 20));
 
-    /// <summary>With JsonSchema.Net as the judge.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public void Random_documents_are_judged_as_elsewhere(int seed)
@@ -141,16 +140,16 @@ public sealed class JsonSchemaDataTests
         int valid = 0, invalid = 0;
         for (var i = 0; i < 300; i++)
         {
-            JsonObject one = schemas.Schema(depth: 3), other = schemas.Evolve(one);
-            var schema = ParsedSchema.Parse(SchemaFormat.Json, other.ToJsonString());
-            var judge = ReferenceValidator.Of(other.ToJsonString());
+            JsonObject original = schemas.Schema(depth: 3), evolved = schemas.Evolve(original);
+            var schema = ParsedSchema.Parse(SchemaFormat.Json, evolved.ToJsonString());
+            var referenceValidator = ReferenceValidator.Of(evolved.ToJsonString());
             for (var j = 0; j < 5; j++)
             {
-                var document = JsonSerializer.SerializeToUtf8Bytes(schemas.Data(one));
-                var expected = judge.Evaluate(JsonSerializer.Deserialize<JsonElement>(document)).IsValid;
+                var document = JsonSerializer.SerializeToUtf8Bytes(schemas.Data(original));
+                var expected = referenceValidator.Evaluate(JsonSerializer.Deserialize<JsonElement>(document)).IsValid;
                 Assert.True(
                     expected == schema.IsData(document),
-                    $"{System.Text.Encoding.UTF8.GetString(document)} is {(expected ? "" : "not ")}valid by\n{other.ToJsonString()}");
+                    $"{System.Text.Encoding.UTF8.GetString(document)} is {(expected ? "" : "not ")}valid by\n{evolved.ToJsonString()}");
                 valid += expected ? 1 : 0;
                 invalid += expected ? 0 : 1;
             }

@@ -4,8 +4,8 @@ using Milena.Schemas;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// The promise of a compatibility check, with JsonSchema.Net as the judge: what is valid by the old schema is valid by
-/// the new one.
+/// Changes random schemas, and verifies with JsonSchema.Net that old data is valid under the new schema whenever the
+/// compatibility check passes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class JsonSchemaEvolutionTests

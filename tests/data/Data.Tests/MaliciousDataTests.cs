@@ -6,7 +6,7 @@ namespace Milena.Data.Tests;
 /// <summary>Short data that declares huge sizes is rejected before it costs time or memory.</summary>
 public sealed class MaliciousDataTests
 {
-    /// <summary>2^60 items, and of those that take no bytes.</summary>
+    /// <summary>The data declares a count or length that is 2^60 or negative, also for items that take no bytes.</summary>
     [Theory]
     [InlineData("""{"type":"array","items":"null"}""", "80808080808080808020")]
     [InlineData("""{"type":"array","items":{"type":"record","name":"R","fields":[]}}""", "80808080808080808020")]
@@ -25,7 +25,7 @@ public sealed class MaliciousDataTests
     [Fact]
     public void Empty_records_within_records_do_not_multiply()
     {
-        // 2^40 values without a byte.
+        // Each level doubles the previous one, so empty data would expand to 2^40 values.
         var type = "\"null\"";
         for (var i = 0; i < 40; i++)
         {

@@ -6,8 +6,8 @@ using Milena.Support;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// Schemas whose parts multiply. Without bounds each would take minutes or all memory; the limit is far above what a
-/// busy machine needs.
+/// Schemas that cause quadratic or exponential work. Without bounds, each would take minutes or exhaust memory. The
+/// test's time limit is far above what a busy machine needs.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class MaliciousSchemaTests
@@ -59,7 +59,7 @@ public sealed class MaliciousSchemaTests
         { "deep messages", SchemaFormat.Protobuf, RepeatNumbered(100_000, "message M {", " ") },
     };
 
-    /// <param name="item">In which ~ is the number of the item, and ^ that of the next one.</param>
+    /// <param name="item">A template in which ~ stands for the item's index and ^ for the next index.</param>
     private static string RepeatNumbered(int count, string item, string separator = ",") =>
         string.Join(separator, Enumerable.Range(0, count).Select(i => item
             .Replace("~", i.ToString(CultureInfo.InvariantCulture), StringComparison.Ordinal)

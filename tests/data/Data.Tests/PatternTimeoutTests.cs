@@ -7,8 +7,8 @@ public sealed class PatternTimeoutTests
     private const int Count = 60;
 
     /// <summary>
-    /// 200 KB that took minutes, while the registry that compares them writes nothing else. Few repetitions in a
-    /// pattern are many states.
+    /// A short pattern with a counted repetition has many states. Without a limit, comparing these 200 KB of schemas would
+    /// take minutes, during which the registry could write nothing else.
     /// </summary>
     [Fact]
     public void Names_are_held_against_patterns_for_a_short_time_only()

@@ -29,9 +29,10 @@ public sealed class ProtobufDescriptorTests
     [InlineData("edition = \"2023\";")]
     public void Every_combination_of_declarations_is_the_same_schema_as_a_descriptor(string syntax)
     {
-        for (var chosen = syntax.Length == 0 ? 1 : 0; chosen < 1 << Declarations.Length; chosen++)
+        // Each bit selects one declaration. A completely empty text is skipped.
+        for (var mask = syntax.Length == 0 ? 1 : 0; mask < 1 << Declarations.Length; mask++)
         {
-            var schema = Parse(syntax + string.Concat(Declarations.Where((_, index) => ((chosen >> index) & 1) == 1)));
+            var schema = Parse(syntax + string.Concat(Declarations.Where((_, index) => ((mask >> index) & 1) == 1)));
             var read = Parse(schema.TextAs("serialized"));
             Assert.Equal(schema.NormalizedText, read.NormalizedText);
             Assert.Equal(read.NormalizedText, Parse(read.CanonicalText).NormalizedText);
@@ -68,13 +69,13 @@ public sealed class ProtobufDescriptorTests
     [Fact]
     public void A_reference_may_be_named_after_its_message()
     {
-        static ParsedSchema With(string name, string message) =>
+        static ParsedSchema ParseWithReference(string name, string message) =>
             Parse(Person, new ReferencedSchema(name, $"package p; message {message}", []));
         const string text = "Name { optional string text = 1; }";
-        Assert.Empty(With("p.Name", text).FindProblemsReading(With("name.proto", text)));
+        Assert.Empty(ParseWithReference("p.Name", text).FindProblemsReading(ParseWithReference("name.proto", text)));
         Assert.NotEmpty(
-            With("p.Name", "Name { optional int32 text = 1; }").FindProblemsReading(With("name.proto", text)));
-        Assert.Contains("p.Name", Assert.Throws<InvalidSchemaException>(() => With("p.Other", "Other {}")).Message);
+            ParseWithReference("p.Name", "Name { optional int32 text = 1; }").FindProblemsReading(ParseWithReference("name.proto", text)));
+        Assert.Contains("p.Name", Assert.Throws<InvalidSchemaException>(() => ParseWithReference("p.Other", "Other {}")).Message);
     }
 
     private static ParsedSchema Parse(string text, params ReferencedSchema[] references) =>

@@ -3,7 +3,8 @@ using Milena.Schemas;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// The promise of a compatibility check: data of one schema is read with the other, and what was read is data again.
+/// Changes random schemas. Whenever the compatibility check passes, the reader schema must be able to read the writer's
+/// data and to write the result again.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ProtobufEvolutionTests

@@ -4,13 +4,13 @@ using Milena.Support;
 
 namespace Milena.Data.Integration.Tests.RoundTrips;
 
-/// <summary>The types of the matrix, and their values: the limits of each, and values that follow from a seed.</summary>
+/// <summary>The data types under test, with boundary values and seeded random values for each.</summary>
 internal static class Samples
 {
     public const string HalfAnEmoji = "cut \ud83d";
     public const long Day = 86_400_000;
 
-    // 0001-01-01 and 9999-12-31.
+    // .NET's limits in days since 1970: 0001-01-01 and 9999-12-31.
     public const long FirstDay = -719_162;
     public const long LastDay = 2_932_896;
 
@@ -26,7 +26,7 @@ internal static class Samples
 
     private static readonly Shape Text = new(Kind.Text);
 
-    /// <summary>Each shape by its name. A shape that a seed has made has the seed in its name.</summary>
+    /// <summary>All shapes by name. The name of a randomly generated shape includes its seed.</summary>
     public static IReadOnlyDictionary<string, (Shape Shape, int Seed)> Shapes { get; } = Leaves
         .Concat([
             new(Kind.Enum), new(Kind.Union), Text.In(Kind.Optional), new Shape(Kind.Int64).In(Kind.Optional),
@@ -67,11 +67,11 @@ internal static class Samples
             [Array.Empty<byte>(), new byte[1], new byte[] { 0xef, 0xbb, 0xbf }, Enumerable.Range(0, 256).Select(number => (byte)number).ToArray()],
         Kind.Decimal => new[] { 0, 1, -1, 128, -129, 1000, BigInteger.Pow(10, shape.Precision) - 1, 1 - BigInteger.Pow(10, shape.Precision) }
             .Select(unscaled => (object)new BigDecimal(unscaled, shape.Scale)),
-        // Java's calendar begins the year 1 two days earlier. 1582-10-10 is a day that it lacks.
+        // In Java's calendar, the year 1 begins two days earlier, and 1582-10-10 (day -141,432) does not exist.
         Kind.Date =>
             [0L, -1L, FirstDay, FirstDay - 2, LastDay, LastDay + 1, -141_432L, EarliestDay, LatestDay, (long)int.MaxValue, (long)int.MinValue],
         Kind.Time => [0L, 1L, 45_296_789L, Day - 1, Day],
-        // 02:30 comes twice in Berlin on 2026-10-25, and never on 2026-03-29.
+        // Includes daylight saving changes: in Berlin, 02:30 occurs twice on 2026-10-25 and is skipped on 2026-03-29.
         Kind.Timestamp =>
         [
             0L, -1L, 1_792_888_200_000L, 1_792_891_800_000L, 1_774_751_400_000L, FirstDay * Day, (FirstDay - 2) * Day, ((LastDay + 1) * Day) - 1,

@@ -9,12 +9,12 @@ internal enum Kind
     Optional, Array, Map,
 
     /// <summary>
-    /// The field V of the inner shape, and behind it the int Z, which shows that a reader has found the end of V.
+    /// A field V of the inner shape, followed by the sentinel Z (the int 7), which proves that a reader found the end of V.
     /// </summary>
     Struct,
 }
 
-/// <summary>A type, in the terms of no format.</summary>
+/// <summary>A format-independent description of a data type.</summary>
 /// <remarks>
 /// Whole numbers, dates (days since 1970), times and timestamps (milliseconds) are <see cref="long"/>; decimals are
 /// <c>BigDecimal</c>; arrays are <see cref="List{T}"/>; maps and structs are <see cref="Dictionary{TKey, TValue}"/> by
@@ -29,14 +29,14 @@ internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, 
 
     public bool IsTime => Kind is Kind.Date or Kind.Time or Kind.Timestamp;
 
-    /// <summary>This shape and those within it.</summary>
+    /// <summary>This shape and all shapes nested in it, outermost first.</summary>
     public IEnumerable<Shape> Levels => Inner is null ? [this] : Inner.Levels.Prepend(this);
 
     public Shape In(Kind outer) => new(outer, this);
 
     public static Dictionary<string, object?> StructOf(object? value) => new() { ["V"] = value, ["Z"] = 7L };
 
-    /// <summary>The same tree with other leaves.</summary>
+    /// <summary>Copies a value of this shape, converting each scalar with <paramref name="leaf"/>.</summary>
     public object? Map(object? value, Func<Shape, object, object> leaf) => (Kind, value) switch
     {
         (_, null) => null,

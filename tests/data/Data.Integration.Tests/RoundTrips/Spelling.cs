@@ -4,13 +4,13 @@ using Milena.Connect.Api;
 
 namespace Milena.Data.Integration.Tests.RoundTrips;
 
-/// <summary>The notations in which the ways take and give the leaves of a value.</summary>
+/// <summary>Converts scalar sample values to the representations that the APIs under test accept and return.</summary>
 internal static class Spelling
 {
     private const long Day = Samples.Day;
     private const int DaysOf400Years = 146_097;
 
-    /// <summary>Whether a date or time is outside of the years 1 to 9999, or of the day.</summary>
+    /// <summary>Whether a date or timestamp is outside the years 1 to 9999, or a time is 24:00 or later.</summary>
     public static bool IsFar(Shape leaf, object value) => leaf.Kind switch
     {
         Kind.Date => value is < Samples.FirstDay or > Samples.LastDay,
@@ -19,12 +19,12 @@ internal static class Spelling
         _ => false,
     };
 
-    /// <summary>Whether a decimal has more digits than .NET's.</summary>
+    /// <summary>Whether a decimal has more digits than <see cref="decimal"/> can hold.</summary>
     public static bool IsLong(object value) =>
         value is BigDecimal number && !(decimal.TryParse($"{number}", CultureInfo.InvariantCulture, out var narrow)
             && ((BigDecimal)narrow).WithScale(number.Scale) == number);
 
-    /// <summary>As in records of JSON: decimals and times are numbers.</summary>
+    /// <summary>Converts a value to its form in JSON records, where decimals and times are numbers.</summary>
     public static object InJson(Shape leaf, object value) => value switch
     {
         byte[] bytes => Convert.ToBase64String(bytes),
@@ -43,7 +43,7 @@ internal static class Spelling
         _ => InJson(leaf, value),
     };
 
-    /// <summary>The type beneath Avro's logical type.</summary>
+    /// <summary>Converts a value to the underlying type of its Avro logical type.</summary>
     public static object InAvro(Shape leaf, object value) => value switch
     {
         BigDecimal number => number.Unscaled.ToByteArray(isBigEndian: true),
@@ -51,7 +51,7 @@ internal static class Spelling
         _ => value,
     };
 
-    /// <summary>In the JSON encoding of the cell's format.</summary>
+    /// <summary>Converts a value to the JSON encoding that the cell's format defines.</summary>
     public static object InJsonOf(Cell cell, Shape leaf, object value) => (cell.Format, leaf.Kind) switch
     {
         (Format.Avro, Kind.Bytes or Kind.Decimal) => Encoding.Latin1.GetString((byte[])InAvro(leaf, value)),
@@ -79,8 +79,8 @@ internal static class Spelling
             _ => [(1, "value", InAvro(leaf, value)), (3, "scale", (long)leaf.Scale)],
         };
 
-    /// <summary>As the types of .NET.</summary>
-    /// <exception cref="OverflowException">They cannot hold the value.</exception>
+    /// <summary>Converts a value to the corresponding .NET type.</summary>
+    /// <exception cref="OverflowException">The .NET type cannot hold the value.</exception>
     public static object InDotNet(Shape leaf, object value) => (leaf.Kind, value) switch
     {
         _ when IsFar(leaf, value) => throw new OverflowException(),

@@ -13,7 +13,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.Data.Integration.Tests.RoundTrips;
 
-/// <summary>One node with a registry, the REST proxy and SQL, and all ways to it.</summary>
+/// <summary>One node with a schema registry, the REST proxy and SQL, plus every <see cref="Way"/> under test.</summary>
 public sealed class TestNode : IAsyncLifetime
 {
     private const string AnyPort = "127.0.0.1:0";
@@ -34,8 +34,8 @@ public sealed class TestNode : IAsyncLifetime
     internal string Folder { get; } = Directory.CreateTempSubdirectory("milena-values-").FullName;
 
     /// <summary>
-    /// SQL is first: it registers its schema only for a topic that has none. The command line follows: it writes with
-    /// the newest.
+    /// The APIs under test, in the order in which they write. SQL comes first, because it registers its schema only if the
+    /// topic has none. The command line comes next, because it writes with the latest schema.
     /// </summary>
     internal IReadOnlyList<Way> Ways { get; private set; } = [];
 
@@ -47,7 +47,7 @@ public sealed class TestNode : IAsyncLifetime
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}");
         Client = Running.CreateClient();
         Registry = new SchemaRegistryClient($"{Running.AddressOf(RegistryModule.Port)}");
-        // Each way registers a schema of its own under the topic's subject.
+        // Turn compatibility checks off, because each API registers its own schema under the topic's subject.
         using var none = new StringContent("""{"compatibility":"NONE"}""", Encoding.UTF8, "application/json");
         (await Http.PutAsync(new Uri(Running.AddressOf(RegistryModule.Port)!, "config"), none))
             .EnsureSuccessStatusCode();
@@ -88,7 +88,7 @@ public sealed class TestNode : IAsyncLifetime
     internal async Task<RegisteredSchema?> SchemaAsync(Cell cell) =>
         cell.HasSchema ? await Registry.RegisterAsync($"{cell.Topic}-value", cell.Definition) : null;
 
-    /// <summary>Puts the id of the cell's schema before data.</summary>
+    /// <summary>Prefixes the data with the wire format header, if the cell's format has a schema.</summary>
     internal async Task<byte[]> FramedAsync(Cell cell, byte[] data)
     {
         if (await SchemaAsync(cell) is not { } schema)

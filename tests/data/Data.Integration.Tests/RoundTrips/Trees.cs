@@ -11,7 +11,8 @@ namespace Milena.Data.Integration.Tests.RoundTrips;
 internal static partial class Trees
 {
     /// <summary>
-    /// JSON in ASCII, which keeps half an emoji. Leaves that JSON lacks are written for people, in messages.
+    /// Formats a tree as JSON with ASCII escapes, which preserves unpaired surrogates. Values that JSON has no type for
+    /// get a readable form for failure messages.
     /// </summary>
     public static string Json(object? tree) => tree switch
     {
@@ -43,7 +44,8 @@ internal static partial class Trees
 
     /// <param name="wanted">A value of the shape, with leaves in the reader's notation.</param>
     /// <param name="got">
-    /// It may name the branches of unions, and have a map as a list of entries: that depends on the writer's schema.
+    /// The value that was read. Depending on the writer's schema, unions may be wrapped in their branch name, and maps may
+    /// be lists of entries.
     /// </param>
     public static bool AreSame(Shape shape, object? wanted, object? got)
     {
@@ -96,20 +98,22 @@ internal static partial class Trees
         JsonValueKind.Object =>
             json.EnumerateObject().ToDictionary(property => property.Name, property => ToTree(property.Value)),
         JsonValueKind.Array => json.EnumerateArray().Select(ToTree).ToList(),
-        // GetString refuses half an emoji.
+        // GetString would throw for an unpaired surrogate.
         JsonValueKind.String => Regex.Unescape(json.GetRawText()[1..^1]),
         JsonValueKind.Number => new Number(json.GetRawText()),
         JsonValueKind.Null => null,
         _ => json.GetBoolean(),
     };
 
+    // Characters to escape: everything but printable ASCII, plus the quote and the backslash.
     [GeneratedRegex("""[^ -~]|["\\]""")]
     private static partial Regex Special();
 
+    // The type names that can label a union branch.
     [GeneratedRegex(@"^(boolean|int|long|float|double|string|bytes|array|map|Level\d|io\.confluent\..*)$")]
     private static partial Regex Branch();
 
-    /// <summary>A number in a text, with all its digits.</summary>
+    /// <summary>A JSON number, kept as text so that no digits are lost.</summary>
     public sealed record Number(string Text)
     {
         public override string ToString() => Text;

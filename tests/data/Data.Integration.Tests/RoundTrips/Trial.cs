@@ -7,7 +7,8 @@ using Milena.Operations.Records;
 namespace Milena.Data.Integration.Tests.RoundTrips;
 
 /// <summary>
-/// The run of one cell: each way writes all samples to the cell's topic, and each way reads all that is there.
+/// Tests one data type in one format. Every API (<see cref="Way"/>) writes all sample values to one topic, and then every
+/// API reads all records back.
 /// </summary>
 internal sealed partial class Trial(TestNode node, Cell cell)
 {
@@ -38,12 +39,12 @@ internal sealed partial class Trial(TestNode node, Cell cell)
 
     private async Task WriteAsync(Way way, List<object?> rows)
     {
-        var taken = rows.Select(
+        var writableRows = rows.Select(
             (row, index) => (Row: row, Sent: new Sent($"{way.Name} #{index}", ConvertToNotation(row, way.Taken))))
             .Where(entry => entry.Sent.Row is not OverflowException && !IsSkipped(way, way, entry.Row)).ToList();
         var sending = new List<Task>();
-        foreach (var ((row, sent), result) in taken.Zip(
-            await way.WriteAsync(cell, taken.ConvertAll(entry => entry.Sent))))
+        foreach (var ((row, sent), result) in writableRows.Zip(
+            await way.WriteAsync(cell, writableRows.ConvertAll(entry => entry.Sent))))
         {
             if (result is Rejection or Exception)
             {
@@ -107,12 +108,12 @@ internal sealed partial class Trial(TestNode node, Cell cell)
     private bool IsSkipped(Way way, Way writer, object? row) =>
         cell.Row.LeavesOf(row).Exists(leaf => way.Passes(cell, writer, leaf.Shape, leaf.Value));
 
-    /// <summary>Whether a message has the value, the name of its field, or words for the value.</summary>
+    /// <summary>Whether an error message contains the value, the name of its field, or a description of it.</summary>
     private static bool MentionsValue(string message, Shape leaf, object value) => Field().IsMatch(message)
         || new[] { (value as BigDecimal?)?.Unscaled ?? value, Spelling.InText(leaf, value) }
             .Any(item => message.Contains(Trees.Json(item).Trim('"'), StringComparison.OrdinalIgnoreCase));
 
-    /// <returns>The exception, if the notation has no place for a leaf.</returns>
+    /// <returns>The converted row, or an <see cref="OverflowException"/> if a value cannot be represented.</returns>
     private object? ConvertToNotation(object? row, Func<Cell, Shape, object, object> notation)
     {
         try

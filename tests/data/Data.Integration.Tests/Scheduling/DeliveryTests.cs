@@ -89,7 +89,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
             ? producer.CancelScheduleAsync(topic.Name, "key", text)
             : producer.ScheduleAsync(topic.Name, "key", change, text, text, Now));
 
-        // The scheduler's tombstone follows the change, which the scheduler cannot see yet.
+        // The scheduler cannot see the uncommitted change, so it starts delivering and writes its tombstone after it.
         await topic.SetAsync(Paused, "false");
         await using var uncommitted = Client.CreateConsumer<string, string>([topic.Name], group: null);
         Assert.Null((await uncommitted.Take(3).ToListAsync(Wait.Token()))[2].Value);
@@ -150,8 +150,8 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await SetMaxMessageBytesAsync(topic.Target, maxBytes: 10_000);
         Assert.Equal(["before", "after", "large"], (await topic.ReceiveAsync(3)).Select(record => record.Key));
 
-        // A record that an open transaction holds back is not blamed on the old rejection, and has not stalled since
-        // its time in the past.
+        // Block a new record with an open transaction. The status must not repeat the old rejection, and must not count
+        // the stall from the record's due time, which is a day ago.
         await topic.SetAsync(Paused, "true");
         await Client.ScheduleAsync(topic.Name, "held", "small", Now.AddDays(-1));
         await topic.StatusAsync(node.Node, status => status.Pending == 1 && status.Lateness > TimeSpan.FromHours(1));
@@ -189,7 +189,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     [Fact]
     public async Task A_damaged_index_is_built_again_and_changes_no_record()
     {
-        // Twice the size of the index's cache, so that it must read its file.
+        // The records total twice the size of the index cache, so the index must read them from its file.
         const int Count = 40;
         var value = new string('v', 200_000);
         var topic = await CreateAsync(Client, settings: $"{Paused}=true");
@@ -201,6 +201,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
         await topic.StatusAsync(node.Node, status => status.Pending == Count);
         var id = node.Node.Metadata.Current.FindTopic(topic.Name)!.Id;
         var path = Path.Combine(node.Node.Context.Configuration.FirstDirectory, "schedule-index", $"{id:N}-0.db");
+        // Corrupt single bytes inside the stored values.
         using (var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite))
         {
             var bytes = new byte[RandomAccess.GetLength(file)];
@@ -341,7 +342,7 @@ public sealed class DeliveryTests(SchedulerNode node) : IClassFixture<SchedulerN
     private static bool NamesRejection(ScheduleStatus status) =>
         status.Problem?.Contains("was rejected", StringComparison.Ordinal) is true;
 
-    /// <summary>A replica gets its new settings after the response.</summary>
+    /// <summary>Changes the limit and waits for the replica to apply it, which happens after the response.</summary>
     private async Task SetMaxMessageBytesAsync(string topic, int maxBytes)
     {
         await Client.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "max.message.bytes", $"{maxBytes}");

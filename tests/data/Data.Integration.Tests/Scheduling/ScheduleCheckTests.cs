@@ -5,7 +5,7 @@ using static Milena.Data.Integration.Tests.Scheduling.ScheduledTopic;
 
 namespace Milena.Data.Integration.Tests.Scheduling;
 
-/// <summary>What brokers and the client reject at once.</summary>
+/// <summary>Tests the up-front validation of schedules and schedule topics by the broker and the client.</summary>
 public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<SchedulerNode>
 {
     private const string Soon = "milena.deliver.after=1h";
@@ -112,13 +112,13 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
     public async Task The_scheduler_may_write_targets_and_neither_read_them_nor_use_other_topics()
     {
         var topic = await CreateAsync(node.Client);
-        bool May(Operation operation, Resource resource) =>
+        bool IsSchedulerAllowed(Operation operation, Resource resource) =>
             IsAllowed(Principal.Service("scheduler"), operation, resource);
-        Assert.True(May(Operation.Write, Resource.Topic(topic.Target)));
-        Assert.False(May(Operation.Read, Resource.Topic(topic.Target)));
-        Assert.False(May(Operation.Delete, Resource.Topic(topic.Name)));
-        Assert.False(May(Operation.Write, Resource.Topic("payroll")));
-        Assert.False(May(Operation.Write, Resource.TransactionalId("payroll")));
+        Assert.True(IsSchedulerAllowed(Operation.Write, Resource.Topic(topic.Target)));
+        Assert.False(IsSchedulerAllowed(Operation.Read, Resource.Topic(topic.Target)));
+        Assert.False(IsSchedulerAllowed(Operation.Delete, Resource.Topic(topic.Name)));
+        Assert.False(IsSchedulerAllowed(Operation.Write, Resource.Topic("payroll")));
+        Assert.False(IsSchedulerAllowed(Operation.Write, Resource.TransactionalId("payroll")));
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public sealed class ScheduleCheckTests(SchedulerNode node) : IClassFixture<Sched
         await AssertRejectedAsync("cannot itself be", Admin.CreateTopicAsync("second", 1, 1, SettingsFor("third")));
         await AssertRejectedAsync("cannot itself be", Admin.CreateTopicAsync("zeroth", 1, 1, SettingsFor("first")));
 
-        // The topics of one request do not see each other.
+        // Topics in one request are validated independently, so this cycle is detected only when a record is written.
         NewTopic[] cycle =
             [new("ping") { Configs = SettingsFor("pong") }, new("pong") { Configs = SettingsFor("ping") }];
         (await Admin.CreateTopicsAsync(cycle)).ThrowIfFailed();

@@ -17,7 +17,7 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
 
     public static DateTimeOffset Tomorrow => Now.AddDays(1);
 
-    /// <param name="settings">Of the schedule topic, as <c>name=value</c>.</param>
+    /// <param name="settings">Additional settings of the schedule topic, as <c>name=value</c>.</param>
     public static async Task<ScheduledTopic> CreateAsync(
         MilenaClient client, int partitions = 1, int replicas = 1, params string[] settings)
     {
@@ -47,7 +47,7 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
     public Task SetAsync(string setting, string value) =>
         Client.Admin.AlterConfigAsync(ConfigResource.Topic(Name), setting, value);
 
-    /// <summary>Waits for so many committed records of the target.</summary>
+    /// <summary>Reads the first <paramref name="count"/> committed records of the target topic.</summary>
     public async Task<List<ConsumedRecord<string, string>>> ReceiveAsync(int count)
     {
         await using var consumer = Client.CreateConsumer<string, string>(
@@ -56,7 +56,7 @@ internal sealed record ScheduledTopic(MilenaClient Client, string Name, string T
     }
 
     /// <summary>
-    /// All committed records that a topic has now, up to a last record that this call writes into each partition.
+    /// Reads all committed records of a topic. Writes an end marker to each partition, and reads up to those markers.
     /// </summary>
     public async Task<List<ConsumedRecord<string, string>>> ReadAllAsync(string topic)
     {

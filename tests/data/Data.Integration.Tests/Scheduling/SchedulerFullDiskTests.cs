@@ -31,25 +31,25 @@ public sealed class SchedulerFullDiskTests
         await client.ScheduleAsync(topic.Name, "waits", "value", Tomorrow);
         await client.ScheduleAsync(topic.Name, "cancelled", "value", Tomorrow);
         await topic.ReceiveAsync(1);
-        await StatusAsync(status => status is { Pending: 2, Problem: null });
+        await WaitForStatusAsync(status => status is { Pending: 2, Problem: null });
 
-        // The first record is larger than the space that a new index gets from the old one.
+        // The first record must exceed the space that the scheduler frees by deleting its old index to rebuild it.
         disk.Fill(leaveKilobytes: 0);
         await client.ScheduleAsync(topic.Name, "large", new string('v', 500_000), Now);
         await client.ScheduleAsync(topic.Name, "during", "value", Now);
         await client.CancelScheduleAsync(topic.Name, "cancelled");
         var full =
-            await StatusAsync(status => status.Problem?.Contains("disk is full", StringComparison.Ordinal) is true);
+            await WaitForStatusAsync(status => status.Problem?.Contains("disk is full", StringComparison.Ordinal) is true);
         Assert.Contains(disk.Folder, full.Problem, StringComparison.Ordinal);
-        await StatusAsync(status => status.Stall > full.Stall);
+        await WaitForStatusAsync(status => status.Stall > full.Stall);
         Assert.Equal("before", Assert.Single(await topic.ReadAllAsync(topic.Target)).Key);
 
         disk.Free();
-        await StatusAsync(status => status is { Pending: 1, Problem: null, Stall.Ticks: 0 });
+        await WaitForStatusAsync(status => status is { Pending: 1, Problem: null, Stall.Ticks: 0 });
         Assert.Equal(
             ["before", "large", "during"], (await topic.ReadAllAsync(topic.Target)).Select(record => record.Key));
 
-        Task<ScheduleStatus> StatusAsync(Func<ScheduleStatus, bool> isExpected) =>
+        Task<ScheduleStatus> WaitForStatusAsync(Func<ScheduleStatus, bool> isExpected) =>
             Wait.UntilAsync(() => Task.FromResult(scheduler.ReadStatus()), isExpected);
     }
 }

@@ -29,7 +29,8 @@ public sealed class SchedulerModelTests
     /// <summary>The committed changes of each key, in order.</summary>
     private readonly ConcurrentDictionary<string, List<Change>> _changes = new();
 
-    /// <param name="Value">Unique; null for a cancel.</param>
+    /// <param name="Value">A unique value, or null for a cancel.</param>
+    /// <param name="IsFar">Whether the schedule is due tomorrow, and so stays pending throughout the test.</param>
     private sealed record Change(string? Value, DateTimeOffset Due, bool IsFar, DateTimeOffset Acknowledged);
 
     public static TheoryData<int> Seeds() => new(TestProfile.Seeds(usual: 1, nightly: 40));
@@ -51,11 +52,11 @@ public sealed class SchedulerModelTests
 
         var writing = WriteAsync(topic, seed);
         var disposals = new List<Task>();
-        for (var life = 0; !writing.IsCompleted; life++)
+        for (var generation = 0; !writing.IsCompleted; generation++)
         {
             var (transport, killed) = CreateFailingTransport(
                 requests: random.Next(1, 16), isResponseLost: random.Next(2) == 0, survives: random.Next(4) == 0);
-            var scheduler = Start(transport, life);
+            var scheduler = Start(transport, generation);
             await Task.WhenAny(killed, writing).InTime();
             disposals.Add(scheduler.DisposeAsync().AsTask());
         }
@@ -140,7 +141,7 @@ public sealed class SchedulerModelTests
             [("due", "first"), ("advanced", "second"), ("waits", "second")],
             (await topic.ReadAllAsync(topic.Target)).Select(record => (record.Key, record.Value)));
 
-        // The scheduler first looks for an obstacle before its first delivery.
+        // Passed as findObstacle, which the scheduler first calls just before its first delivery.
         string? CountIndexes()
         {
             indexes.TrySetResult(Directory.GetFiles(folder).Length);
@@ -149,7 +150,7 @@ public sealed class SchedulerModelTests
     }
 
     /// <summary>
-    /// Has each new scheduler of the topic begin with a small index, and change over to the whole one.
+    /// Pads the topic so that each new scheduler starts with a partial index and later switches to the full index.
     /// </summary>
     private static async Task MakeLargeAsync(ScheduledTopic topic)
     {
@@ -162,7 +163,8 @@ public sealed class SchedulerModelTests
     }
 
     /// <summary>
-    /// A transport that dies at one of the requests of a transaction, before it is sent or before its response is seen.
+    /// Creates a transport that fails at the given Produce or EndTxn request, either before the request is sent or before
+    /// its response is delivered.
     /// </summary>
     /// <param name="survives">
     /// Whether the transport keeps working, so that its scheduler competes with the next one for a moment.
@@ -236,16 +238,16 @@ public sealed class SchedulerModelTests
             .Where(change => change is { Value: not null, IsFar: true })
             .Select(change => change!.Value).Order(StringComparer.Ordinal).ToList();
 
-        // Compaction and the service agree with the model on what still waits, and compaction has really removed
-        // records.
-        var kept = await Wait.UntilAsync(
+        // Wait until compaction leaves one record per key. The topic and the scheduler must then agree with the model
+        // on the pending schedules.
+        var compactedRecords = await Wait.UntilAsync(
             () => topic.ReadAllAsync(topic.Name),
             records => records.DistinctBy(record => record.Key).Count() == records.Count
                 && records.Count(record => record.HasValue) <= waiting.Count,
             records => $"{records.Count} records, {records.Count(record => record.HasValue)} with values, {waiting.Count} waiting");
         Assert.Equal(
             waiting,
-            kept.Where(record => record.HasValue).Select(record => record.Value).Order(StringComparer.Ordinal));
+            compactedRecords.Where(record => record.HasValue).Select(record => record.Value).Order(StringComparer.Ordinal));
         await Wait.UntilAsync(
             () => Task.FromResult(readStatus()),
             all => all.Sum(status => status.Pending) == waiting.Count,

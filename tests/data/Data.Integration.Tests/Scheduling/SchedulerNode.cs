@@ -16,7 +16,7 @@ public sealed class SchedulerNode : IAsyncLifetime
 
     public MilenaNode Node => Cluster[1];
 
-    /// <summary>It may do everything.</summary>
+    /// <summary>A client with all permissions.</summary>
     public MilenaClient Client { get; private set; } = null!;
 
     public MilenaClient ClientOf(Principal principal) =>

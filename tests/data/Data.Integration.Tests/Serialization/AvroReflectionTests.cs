@@ -13,7 +13,7 @@ public sealed class AvroReflectionTests
     public void A_record_comes_back_as_it_was()
     {
         var read = RoundTrip<Everything, Everything>(Everything.Sample);
-        // Of a time with an offset, the moment is kept.
+        // A DateTimeOffset keeps its instant but is read back in UTC.
         Assert.Equal(
             JsonSerializer.Serialize(
                 Everything.Sample with { Until = Everything.Sample.Until!.Value.ToUniversalTime() }),
@@ -134,13 +134,13 @@ public sealed class AvroReflectionTests
     public void Types_whose_data_would_all_be_lost_are_refused()
     {
         var registry = new InMemorySchemaRegistry();
-        Action[] losing =
+        Action[] lossySerdeFactories =
         [
             () => registry.Avro<(int Sum, int Count)>(), () => registry.Avro<List<System.Numerics.BigInteger>>(),
             () => registry.Json<(int Sum, int Count)>(), () => registry.Json<List<(int Sum, int Count)>>(),
         ];
         Assert.All(
-            losing,
+            lossySerdeFactories,
             make => Assert.Contains(
                 "empty", Assert.Throws<NotSupportedException>(make).Message, StringComparison.Ordinal));
         Assert.Equal(new Ping(), RoundTrip<Ping, Ping>(new()));
@@ -170,7 +170,7 @@ public sealed class AvroReflectionTests
         }
 
         Assert.Throws<FormatException>(() => read([.. data, 0]));
-        // A tree whose every node says that another one follows.
+        // An extremely deep tree. Each node is the bytes 0, 0, 2: an empty Name, no Branches, and a non-null Next.
         var deep = new byte[10_000_000];
         Array.Fill(deep, (byte)0);
         for (var i = 2; i < deep.Length; i += 3)

@@ -11,7 +11,7 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.Serialization;
 
-/// <summary>What Confluent's serializers write is read here, and the other way round.</summary>
+/// <summary>Milena's and Confluent's serializers read each other's data.</summary>
 [Trait("Set", "Full")]
 public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
@@ -86,6 +86,7 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
         serde.Write(new("Alice", 30), data, ref part);
         var header = Assert.Single(part.Headers);
         Assert.Equal(isKey ? "__key_schema_id" : "__value_schema_id", header.Key);
+        // The data has no ID prefix: only the name, one byte for its length and one for the age.
         Assert.Equal("Alice".Length + 2, data.WrittenCount);
 
         var context = new SerializationContext(
@@ -107,9 +108,9 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
         Assert.Equal(
             "Alice",
             (await new JsonDeserializer<JsonUser>(_confluent).DeserializeAsync(bytes, isNull: false, Value)).Name);
-        var theirs = await new JsonSerializer<JsonUser>(_confluent)
+        var confluentBytes = await new JsonSerializer<JsonUser>(_confluent)
             .SerializeAsync(user, new SerializationContext(MessageComponentType.Value, "others", []));
-        Assert.Equal("a", Assert.Single((await _registry.Json<JsonUser>().ReadAsync(theirs)).Tags));
+        Assert.Equal("a", Assert.Single((await _registry.Json<JsonUser>().ReadAsync(confluentBytes)).Tags));
     }
 
     public sealed class JsonUser

@@ -3,7 +3,7 @@ using Avro.Specific;
 
 namespace Milena.Data.Integration.Tests.Serialization;
 
-/// <summary>Of the shape that avrogen gives to classes.</summary>
+/// <summary>A hand-written class that mimics the output of avrogen.</summary>
 public class GeneratedUser : ISpecificRecord
 {
     private static readonly Schema OfClass = Schema.Parse(

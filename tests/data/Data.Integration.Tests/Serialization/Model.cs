@@ -17,7 +17,7 @@ public enum Level
 
 public sealed record Address(string Street, string? City = null);
 
-/// <summary>One member of each kind.</summary>
+/// <summary>A record with a member of each supported kind of type.</summary>
 public sealed record Everything
 {
     public bool Flag { get; init; }
@@ -65,7 +65,7 @@ public sealed record Everything
 
     public Dictionary<string, long?> Counts { get; init; } = [];
 
-    /// <summary>Follows from others, and is no field.</summary>
+    /// <summary>A computed property, which must not become a field of the schema.</summary>
     public int Length => Text.Length;
 
     public static Everything Sample { get; } = new()
@@ -94,7 +94,7 @@ public sealed record Everything
     };
 }
 
-/// <summary>Contains others of its type.</summary>
+/// <summary>A recursive type.</summary>
 public sealed class Tree
 {
     public string Name { get; set; } = "";
@@ -110,7 +110,7 @@ public static class Versions
     [AvroName("shop.User")]
     public sealed record V1(string Name, int Age);
 
-    /// <summary>Other order, a new field, a renamed one, a wider number.</summary>
+    /// <summary>Compared with V1, reorders the fields, adds fields, renames Name and widens Age.</summary>
     [AvroName("shop.User")]
     public sealed record V2(
         long Age,
@@ -125,14 +125,14 @@ public static class Versions
 
 internal static class Bytes
 {
-    /// <summary>What a producer would put into the record.</summary>
+    /// <summary>Serializes a record value as a producer would.</summary>
     public static async Task<byte[]> WriteAsync<T>(this ISerde<T> serde, T value, string topic = "users")
     {
-        var ofRecord = (IRecordSerde<T>)serde;
+        var recordSerde = (IRecordSerde<T>)serde;
         var part = new RecordPart(topic, isKey: false);
-        await ofRecord.PrepareToWriteAsync(value, part);
+        await recordSerde.PrepareToWriteAsync(value, part);
         var bytes = new ArrayBufferWriter<byte>();
-        ofRecord.Write(value, bytes, ref part);
+        recordSerde.Write(value, bytes, ref part);
         return bytes.WrittenSpan.ToArray();
     }
 

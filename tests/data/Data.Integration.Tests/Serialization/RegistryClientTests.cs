@@ -63,24 +63,24 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task Callers_who_ask_for_one_id_at_the_same_time_share_a_request()
     {
-        var asked = new ConcurrentQueue<string>();
+        var requestedPaths = new ConcurrentQueue<string>();
         var response = new TaskCompletionSource<HttpResponseMessage>();
         using var handler = new Handler(request =>
         {
-            asked.Enqueue(request.RequestUri!.AbsolutePath);
+            requestedPaths.Enqueue(request.RequestUri!.AbsolutePath);
             return response.Task;
         });
         using var registry =
             new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
-        using var giveUp = new CancellationTokenSource();
-        var cancelled = registry.GetAsync(7, cancellation: giveUp.Token).AsTask();
+        using var cancellationSource = new CancellationTokenSource();
+        var cancelled = registry.GetAsync(7, cancellation: cancellationSource.Token).AsTask();
         var waiting = Enumerable.Range(0, 20).Select(_ => Task.Run(async () => await registry.GetAsync(7))).ToList();
-        await giveUp.CancelAsync();
+        await cancellationSource.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
         response.SetResult(Json(Response));
         Assert.All(await Task.WhenAll(waiting), schema => Assert.Equal(7, schema.Id));
         Assert.True(registry.GetAsync(7).IsCompletedSuccessfully);
-        Assert.Equal(["/schemas/ids/7"], asked);
+        Assert.Equal(["/schemas/ids/7"], requestedPaths);
     }
 
     [Fact]
@@ -101,10 +101,10 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
     [Fact]
     public async Task Another_server_is_asked_when_one_cannot_respond()
     {
-        var asked = new ConcurrentQueue<string>();
+        var requestedHosts = new ConcurrentQueue<string>();
         using var handler = new Handler(request =>
         {
-            asked.Enqueue(request.RequestUri!.Host);
+            requestedHosts.Enqueue(request.RequestUri!.Host);
             return request.RequestUri.Host switch
             {
                 "down" => throw new HttpRequestException("refused"),
@@ -116,7 +116,7 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
         using var registry = new SchemaRegistryClient(
             "http://down, http://starting,http://well", new SchemaRegistryOptions { Handler = handler });
         Assert.Equal((1, 2), ((await registry.GetAsync(1)).Id, (await registry.GetAsync(2)).Id));
-        Assert.Equal(["down", "starting", "well", "well"], asked);
+        Assert.Equal(["down", "starting", "well", "well"], requestedHosts);
     }
 
     [Fact]

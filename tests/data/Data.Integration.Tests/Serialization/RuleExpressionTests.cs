@@ -4,7 +4,7 @@ using Milena.Schemas.Serdes;
 
 namespace Milena.Data.Integration.Tests.Serialization;
 
-/// <summary>The two languages of rules, each with the traits that rules are written with.</summary>
+/// <summary>Tests CEL and JSONata, the expression languages of schema rules.</summary>
 [Trait("Set", "Full")]
 public sealed class RuleExpressionTests
 {
@@ -61,7 +61,7 @@ public sealed class RuleExpressionTests
         }
     }
 
-    /// <summary>Each function with a text that it takes, and those that only look like one.</summary>
+    /// <summary>Each case gives a function, one string that it accepts, and similar strings that it rejects.</summary>
     [Theory]
     [InlineData(
         "isEmail", "o'neil+a@mail.example.org", "joe smith@example.org", "joe@example", "a@b..c", "joe@example.org ",
@@ -79,10 +79,10 @@ public sealed class RuleExpressionTests
     public void Formats_in_Cel(string function, string taken, params string[] rejected)
     {
         RuleBudget.Begin();
-        Assert.True(Is(taken));
-        Assert.All(rejected, text => Assert.False(Is(text), text));
+        Assert.True(IsValid(taken));
+        Assert.All(rejected, text => Assert.False(IsValid(text), text));
 
-        bool Is(string text) =>
+        bool IsValid(string text) =>
             CelParser.Parse($"text.{function}()").Evaluate(new CelScope("text", text, null)) is true;
     }
 
@@ -150,7 +150,7 @@ public sealed class RuleExpressionTests
         }
     }
 
-    /// <summary>Each would take the memory or the time of the whole process.</summary>
+    /// <summary>Each expression grows exponentially, and would exhaust memory or CPU time without the budget.</summary>
     [Theory]
     [InlineData("", "['a']", ".map(a, a + a)")]
     [InlineData("", "[[1]]", ".map(a, a + a)")]
@@ -205,7 +205,8 @@ public sealed class RuleExpressionTests
     }
 
     /// <summary>
-    /// Work that is not charged would have no end with any budget, and the whole budget takes seconds to use up.
+    /// Leaves only a small budget, because the full one takes seconds to use up. The tests lose nothing by that: work that
+    /// is not charged would run forever with any budget.
     /// </summary>
     private static void BeginSmallBudget()
     {

@@ -11,7 +11,7 @@ using Post.Generated;
 namespace Milena.Data.Integration.Tests.Serialization;
 
 /// <summary>
-/// The types of the folder <c>Schemas</c>, which this project's build has generated, and the check of changes.
+/// Tests the types that the build generates from the <c>Schemas</c> folder, and the build's compatibility check.
 /// </summary>
 public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
@@ -69,8 +69,8 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
         var bytes = await _registry.Avro<OtherParcel>().WriteAsync(new(id, new("Rome"), OtherState.Lost), "others");
         var read = await _registry.Avro<Parcel>().ReadAsync(bytes, "others");
 
-        var made = new Parcel { ParcelId = id, To = new Place { City = "Rome" }, State = State.Unknown };
-        Assert.Equal(JsonSerializer.Serialize(made), JsonSerializer.Serialize(read));
+        var expected = new Parcel { ParcelId = id, To = new Place { City = "Rome" }, State = State.Unknown };
+        Assert.Equal(JsonSerializer.Serialize(expected), JsonSerializer.Serialize(read));
         Assert.Equal((9.00m, new DateOnly(1970, 1, 3), ""), (read.Price, read.Due!.Value, read.Batch));
         Assert.Equal([new Place { City = "Köln", Floor = -1 }], read.Stops);
     }
@@ -170,6 +170,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
             Assert.True(await Build(TextWriter.Null).ReleaseAsync());
         }
 
+        // Renumber the releases to 9 and 10 to check that they are ordered numerically.
         Directory.Move(Path.Combine(_folder, "Released", "1"), Path.Combine(_folder, "Released", "9"));
         Directory.Move(Path.Combine(_folder, "Released", "2"), Path.Combine(_folder, "Released", "10"));
         Write("a.avsc", Record(Id, Note));
@@ -278,7 +279,7 @@ public sealed class SchemaBuildTests(MilenaFixture milena) : IClassFixture<Milen
     private SchemaBuild Build(TextWriter output, string? registry = null) =>
         new(_folder, [.. _items.Values], output) { RegistryUrls = registry };
 
-    /// <returns>The errors and warnings, with paths from the folder of schemas.</returns>
+    /// <returns>The errors and warnings, with paths relative to the schema folder.</returns>
     private async Task<string[]> CheckAsync(string? registry = null)
     {
         var output = new StringWriter();

@@ -15,7 +15,7 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.Serialization;
 
-/// <summary>From a producer to a consumer, with a broker and a registry.</summary>
+/// <summary>End-to-end tests of the schema serdes, with a real broker and registry.</summary>
 public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private readonly CancellationToken _deadline = Wait.Token();
@@ -86,9 +86,9 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         var bytes = await _registry.Avro<Versions.V1>(options).WriteAsync(new("Alice", 30), "latest");
         Assert.Equal("Rome", (await _registry.Avro<Person>().ReadAsync(bytes, "latest")).City);
         Assert.Single((await _server.GetAsync("/subjects/latest-value/versions")).Numbers);
-        var misfit = await Assert.ThrowsAsync<InvalidSchemaException>(
+        var error = await Assert.ThrowsAsync<InvalidSchemaException>(
             () => _registry.Avro<Address>(options).WriteAsync(new("Road"), "latest"));
-        Assert.Contains("'age'", misfit.Message, StringComparison.Ordinal);
+        Assert.Contains("'age'", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -100,6 +100,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         using var registry =
             new SchemaRegistryClient(_server.Url, new() { Handler = gate, Retries = 0, LatestMaxAge = TimeSpan.Zero });
         var serde = registry.Avro<Address>(new() { UseLatestVersion = true });
+        // Byte 4 of the output is the low byte of the schema ID.
         Assert.Equal(id, (await serde.WriteAsync(new("Road"), "renewed"))[4]);
         gate.IsOpen = false;
         for (var i = 0; i < 3; i++)
@@ -130,9 +131,9 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public async Task Bytes_without_a_known_schema_are_passed_over()
     {
-        byte[] unknown = [0, 0, 0, 99, 99, 1], bare = [1, 2, 3];
-        await Client.SendAsync("strange", 1, unknown);
-        await Client.SendAsync("strange", 2, bare);
+        byte[] withUnknownId = [0, 0, 0, 99, 99, 1], withoutId = [1, 2, 3];
+        await Client.SendAsync("strange", 1, withUnknownId);
+        await Client.SendAsync("strange", 2, withoutId);
         await Client.SendAsync("strange", 3, new Address("Road"), _registry.Avro<Address>());
         await using var consumer = Client.CreateConsumer<int, Address>(
             ["strange"], group: null, values: _registry.Avro<Address>());
@@ -266,8 +267,8 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
         Assert.Equal(
             ("PROTOBUF", "money.proto"),
             ((string)schema["schemaType"]!, (string)schema["references"]![0]!["subject"]!));
-        // After the id: which message of the file it is, here the second one, and of the second one the first within
-        // it.
+        // The schema ID is followed by the message indexes: their count, then each index, all zigzag-encoded (doubled).
+        // Purchase is [1], the file's second message. Line is [1, 0], the first message nested in Purchase.
         int[] id = [0, 0, 0, 0, (int)schema["id"]!];
         Assert.Equal(
             [.. id.Select(number => (byte)number), 2, 2],
@@ -299,6 +300,7 @@ public sealed class SchemaSerdeTests(MilenaFixture milena) : IClassFixture<Milen
 
     public sealed record Second(string Name, string? Email = null);
 
+    /// <summary>Fails every request to the registry unless <see cref="IsOpen"/> is set.</summary>
     private sealed class Gate : DelegatingHandler
     {
         public Gate() => InnerHandler = new SocketsHttpHandler();

@@ -21,39 +21,39 @@ public sealed class SerializerConcurrencyTests
         using var registry =
             new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
         var serde = (IRecordSerde<Pair>)registry.Avro<Pair>();
-        byte[] one = [0, 0, 0, 0, 1, 2, 4], other = [0, 0, 0, 0, 2, 2, 4];
-        Assert.Equal(new Pair(2, 1), await serde.ReadAsync(other));
-        Assert.Equal(new Pair(1, 2), await serde.ReadAsync(one));
-        var between =
-            new Meanwhile(() => Assert.Equal(new Pair(2, 1), serde.Read(other, new RecordPart("pairs", isKey: false))));
-        Assert.Equal(new Pair(1, 2), serde.Read(one, new RecordPart("pairs", isKey: false, between)));
-        Assert.True(between.IsOver);
+        byte[] dataWithSchema1 = [0, 0, 0, 0, 1, 2, 4], dataWithSchema2 = [0, 0, 0, 0, 2, 2, 4];
+        Assert.Equal(new Pair(2, 1), await serde.ReadAsync(dataWithSchema2));
+        Assert.Equal(new Pair(1, 2), await serde.ReadAsync(dataWithSchema1));
+        var interleavingHeaders =
+            new Meanwhile(() => Assert.Equal(new Pair(2, 1), serde.Read(dataWithSchema2, new RecordPart("pairs", isKey: false))));
+        Assert.Equal(new Pair(1, 2), serde.Read(dataWithSchema1, new RecordPart("pairs", isKey: false, interleavingHeaders)));
+        Assert.True(interleavingHeaders.IsOver);
     }
 
     [Fact]
     public async Task A_schema_is_registered_once_for_all_records_that_wait_for_it()
     {
-        var asked = new ConcurrentQueue<string>();
+        var requests = new ConcurrentQueue<string>();
         var gate = new TaskCompletionSource();
         using var handler = new Handler(async (request, cancellation) =>
         {
-            asked.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");
+            requests.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");
             await gate.Task.WaitAsync(cancellation);
             return Respond(Schema("First", "Second"));
         });
         using var registry =
             new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
         var serde = registry.Avro<Pair>();
-        using var giveUp = new CancellationTokenSource();
+        using var cancellationSource = new CancellationTokenSource();
         var cancelled = ((IRecordSerde<Pair>)serde)
-            .PrepareToWriteAsync(new(1, 2), new RecordPart("pairs", isKey: false), giveUp.Token)
+            .PrepareToWriteAsync(new(1, 2), new RecordPart("pairs", isKey: false), cancellationSource.Token)
             .AsTask();
         var waiting = Enumerable.Range(0, 20).Select(_ => serde.WriteAsync(new(1, 2), "pairs")).ToList();
-        await giveUp.CancelAsync();
+        await cancellationSource.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
         gate.SetResult();
         Assert.All(await Task.WhenAll(waiting), bytes => Assert.Equal([0, 0, 0, 0, 7, 2, 4], bytes));
-        Assert.Equal(["POST /subjects/pairs-value/versions"], asked);
+        Assert.Equal(["POST /subjects/pairs-value/versions"], requests);
     }
 
     [Fact]

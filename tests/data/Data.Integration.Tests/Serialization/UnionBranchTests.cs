@@ -4,7 +4,7 @@ using Milena.Schemas.Serdes;
 
 namespace Milena.Data.Integration.Tests.Serialization;
 
-/// <summary>A schema that others have made may have unions in which several branches could hold a value.</summary>
+/// <summary>Tests which union branch the Avro writer chooses when several could hold the value.</summary>
 public sealed class UnionBranchTests
 {
     [Theory]

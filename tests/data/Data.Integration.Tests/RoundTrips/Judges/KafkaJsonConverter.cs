@@ -5,14 +5,14 @@ using Milena.Support;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
-/// <summary>Kafka's own JsonConverter, in Java. It takes part where <c>KAFKA_LIBS</c> is set.</summary>
+/// <summary>Runs Kafka's own JsonConverter in a Java process. Used only if <c>KAFKA_LIBS</c> is set.</summary>
 internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
 {
     private readonly Process? _java = StartJavaIfConfigured();
 
     public override bool ReadsLooseJson => true;
 
-    // It reads "NaN", the infinities and -0.0 as 0, so it is no judge of those.
+    // Kafka's converter reads "NaN", the infinities and -0.0 as 0, so those values are skipped.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
         cell.Lacks(leaf, value) || Trees.Json(value) == "-0.0";
 
@@ -50,13 +50,14 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
         });
     }
 
-    /// <summary>Without the loggers, which would write to the standard output.</summary>
+    /// <summary>Builds the class path without log4j, which would write to standard output.</summary>
     private static string ClassPath(string libs) =>
         string.Join(
             Path.PathSeparator,
             Directory.GetFiles(libs, "*.jar")
                 .Where(jar => !Path.GetFileName(jar).StartsWith("log4j", StringComparison.Ordinal)));
 
+    /// <summary>Passes each record through the converter. The Java process replies in base64, or with "!" on error.</summary>
     private async Task<object?[]> RewriteAsync(Cell cell, IEnumerable<byte[]> records)
     {
         var schema = Convert.ToBase64String(

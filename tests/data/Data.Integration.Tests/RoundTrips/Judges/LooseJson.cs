@@ -3,7 +3,7 @@ using Milena.Data.Integration.Tests.RoundTrips.Ways;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
-/// <summary>JSON as other programs write it, and as Kafka's converter accepts it.</summary>
+/// <summary>Writes slightly irregular JSON that other programs produce and Kafka's converter accepts.</summary>
 internal sealed class LooseJson(TestNode node, string name, Func<string, string> loosen) : Way(node)
 {
     public override string Name => name;
@@ -16,7 +16,7 @@ internal sealed class LooseJson(TestNode node, string name, Func<string, string>
             node, "JSON with 7.0 for an int", json => json.Replace("\"Z\":7", "\"Z\":7.0", StringComparison.Ordinal)),
     ];
 
-    /// <summary>A way that passes JSON on keeps the notation of its numbers.</summary>
+    /// <summary>Changes 7.0 back to 7, because readers that pass JSON through keep the notation of numbers.</summary>
     public static object? Tighten(object? row) =>
         row is Dictionary<string, object?> fields && fields.GetValueOrDefault("Z") is Trees.Number { Text: "7.0" }
             ? new Dictionary<string, object?>(fields) { ["Z"] = new Trees.Number("7") }

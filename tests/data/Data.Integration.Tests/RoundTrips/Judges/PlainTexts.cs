@@ -4,7 +4,7 @@ using Milena.Data.Integration.Tests.RoundTrips.Ways;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Judges;
 
-/// <summary>JSON by RFC 8259, as System.Text.Json reads it, and lines by RFC 4180.</summary>
+/// <summary>Writes and reads standard JSON (RFC 8259, parsed by System.Text.Json) and CSV lines (RFC 4180).</summary>
 internal sealed partial class PlainTexts(TestNode node) : Way(node)
 {
     public override bool ReadsLooseJson => false;
@@ -13,7 +13,7 @@ internal sealed partial class PlainTexts(TestNode node) : Way(node)
 
     public override bool Reads(Cell cell) => Writes(cell);
 
-    /// <summary>A row as a line, with quotes around texts.</summary>
+    /// <summary>Formats a row as a CSV line: the value V, quoted if it is a string, and the sentinel 7.</summary>
     public static string LineOf(object? row) => row.At("V") switch
     {
         null => ",7",
@@ -44,6 +44,7 @@ internal sealed partial class PlainTexts(TestNode node) : Way(node)
         return Task.FromResult<object?>(Shape.StructOf(value));
     }
 
+    // One quoted or unquoted CSV field, followed by the sentinel 7.
     [GeneratedRegex("""^("(?<field>([^"]|"")*)"|(?<field>[^",\r\n]*)),7\z""")]
     private static partial Regex Line();
 }

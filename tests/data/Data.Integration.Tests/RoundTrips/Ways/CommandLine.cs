@@ -7,8 +7,8 @@ using Milena.Data.Modules;
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
 /// <summary>
-/// <c>milena produce</c> with the JSON encoding of each format, and <c>milena consume</c>, which shows what the console
-/// shows.
+/// Writes with <c>milena produce</c>, using each format's JSON encoding. Reads with <c>milena consume</c>, which displays
+/// values as the web console does.
 /// </summary>
 internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
 {
@@ -19,7 +19,7 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
         string[] format = ["--value-format", cell.HasSchema ? "schema" : NameOf(cell)];
         if (cell.Row.Kind == Kind.Text)
         {
-            // A line cannot have a line break.
+            // Strings may contain line breaks, so pass them as arguments instead of as lines of a file.
             return await Task.WhenAll(rows.Select(async row =>
                 await RunAsync(["produce", cell.Topic, "--key", row.Key, "--value", TextOf(row), .. format])
                     as Rejection));
@@ -28,10 +28,10 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
         await Node.SchemaAsync(cell);
         var results = new object?[rows.Count];
         var file = Path.Combine(Node.Folder, $"{cell.Topic}.txt");
-        // Nothing of a file with a faulty line is sent, so the file is sent again without that line.
-        for (var left = Enumerable.Range(0, rows.Count).ToList(); left.Count > 0;)
+        // One invalid line rejects the whole file, so record the error and retry without that line.
+        for (var remainingIndexes = Enumerable.Range(0, rows.Count).ToList(); remainingIndexes.Count > 0;)
         {
-            await File.WriteAllLinesAsync(file, left.Select(i => $"{rows[i].Key}|{TextOf(rows[i])}"));
+            await File.WriteAllLinesAsync(file, remainingIndexes.Select(i => $"{rows[i].Key}|{TextOf(rows[i])}"));
             if (await RunAsync(["produce", cell.Topic, "--file", file, "--separator", "|", .. format])
                 is not Rejection error)
             {
@@ -40,8 +40,8 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
 
             Assert.Matches(Line(), error.Message!);
             var line = int.Parse(Line().Match(error.Message!).ValueSpan, CultureInfo.InvariantCulture);
-            results[left[line - 1]] = error;
-            left.RemoveAt(line - 1);
+            results[remainingIndexes[line - 1]] = error;
+            remainingIndexes.RemoveAt(line - 1);
         }
 
         return results;
@@ -60,7 +60,7 @@ internal sealed partial class CommandLine(TestNode node) : WebConsole(node)
                 .Split('\n', StringSplitOptions.RemoveEmptyEntries)
                 .Select(line => Trees.Parse(line).At("value") switch
                 {
-                    // Data that cannot be shown comes as its bytes. The console's way judges the warning.
+                    // Undecodable data is printed as raw bytes. WebConsole covers the accompanying warning.
                     string when cell.Format != Format.Plain => new Rejection(null),
                     string text => TreeOf(cell, text),
                     var tree => tree,

@@ -14,7 +14,7 @@ using Parquet.Serialization;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
-/// <summary>Files with a schema in <c>value.schema</c>, one for each row, on their way to Avro.</summary>
+/// <summary>Writes each row to a file, reads it with the SpoolDir source connector and converts it to Avro.</summary>
 internal sealed class SourceFiles(TestNode node, string ending) : Converters(node)
 {
     private bool IsCsv => ending == "csv";
@@ -100,7 +100,8 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
 }
 
 /// <summary>
-/// Avro records on their way into objects, which other libraries read. The store is a mock that takes one PUT.
+/// Passes Avro records through the S3 sink and reads the uploaded object with a third-party library. The store is a mock
+/// that accepts one PUT.
 /// </summary>
 internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 {
@@ -124,7 +125,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
 
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
     {
-        // The converters' way has read the records of all other writers.
+        // Use only the records that ApacheAvro wrote. The base class already covers those of the other writers.
         var results = await Task.WhenAll(
             records.Select(record => record.Key.StartsWith(nameof(ApacheAvro), StringComparison.Ordinal)
                 ? Guarded(async () => await ValueOfAsync(cell, record.Bytes))
@@ -138,7 +139,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
                     : result);
         }
 
-        var taken = results.Index().Where(entry => entry.Item is SchemaAndValue)
+        var sinkInputs = results.Index().Where(entry => entry.Item is SchemaAndValue)
             .Select(entry => (entry.Index, Data: (SchemaAndValue)entry.Item!)).ToList();
         var upload = new TaskCompletionSource<byte[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var store = await MockHttpServer.StartAsync(context => ReceiveAsync(context, upload));
@@ -151,12 +152,12 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
             ["s3.region"] = "us-east-1",
             ["aws.access.key.id"] = "test",
             ["aws.secret.access.key"] = "test",
-            ["flush.size"] = $"{taken.Count}",
+            ["flush.size"] = $"{sinkInputs.Count}",
             ["format.class"] = $"io.confluent.connect.s3.format.{format.ToLowerInvariant()}.{format}Format",
             ["json.decimal.format"] = "NUMERIC",
         }), default);
         await task.PutAsync(
-            taken.ConvertAll(entry =>
+            sinkInputs.ConvertAll(entry =>
                 new SinkRecord(
                     new(cell.Topic, 0, entry.Index),
                     null,
@@ -166,8 +167,8 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
                     DateTimeOffset.UnixEpoch)),
             default);
         var rows = await ReadRowsAsync(await upload.Task.InTime());
-        Assert.Equal(taken.Count, rows.Count);
-        taken.Zip(rows).ToList().ForEach(entry => results[entry.First.Index] = entry.Second);
+        Assert.Equal(sinkInputs.Count, rows.Count);
+        sinkInputs.Zip(rows).ToList().ForEach(entry => results[entry.First.Index] = entry.Second);
         return results;
     }
 
@@ -183,7 +184,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
         await context.Request.Body.CopyToAsync(body);
         await context.Response.CompleteAsync();
         var bytes = body.ToArray();
-        // Amazon's client may send the object as one signed chunk behind a line with its length.
+        // Amazon's client may send the object as one signed chunk, preceded by a line with its length.
         upload.SetResult(int.TryParse(context.Request.Headers["x-amz-decoded-content-length"], out var length)
             ? bytes.AsSpan(Array.IndexOf(bytes, (byte)'\n') + 1, length).ToArray()
             : bytes);
@@ -202,7 +203,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
                         .Select(Trees.Parse),
                 ];
             case "Avro":
-                // A name of the same length keeps the header whole, and hides the logical types from the library.
+                // Hide the logical types from the library. The new name has the same length, so the header stays valid.
                 using (var plain = new MemoryStream(
                     Encoding.Latin1.GetBytes(Encoding.Latin1.GetString(bytes).Replace("logicalType", "unusedField"))))
                 using (var reader = DataFileReader<GenericRecord>.OpenReader(plain))
@@ -228,7 +229,7 @@ internal sealed class PluginContext : ISourceTaskContext, ISinkTaskContext
 
     public ILogger Logger => NullLogger.Instance;
 
-    /// <summary>The newest sentence in the task's status.</summary>
+    /// <summary>The latest status message that the task reported.</summary>
     public string Last { get; private set; } = "";
 
     public void Tell(string subject, string? sentence) => Last = sentence ?? Last;

@@ -6,7 +6,7 @@ using Milena.Data.Modules;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
-/// <summary>The converters of Connect.</summary>
+/// <summary>Writes and reads with Connect's converters.</summary>
 internal class Converters(TestNode node) : Way(node), IDisposable
 {
     private readonly ConcurrentDictionary<object, Converter> _converters = [];
@@ -16,7 +16,7 @@ internal class Converters(TestNode node) : Way(node), IDisposable
 
     public override bool Reads(Cell cell) => cell.Format != Format.Delimited;
 
-    /// <summary>A time that .NET's types cannot hold stays the number of its logical type.</summary>
+    /// <summary>A time outside .NET's range is returned as the underlying number of its logical type.</summary>
     public override object Shown(Cell cell, Shape leaf, object value) =>
         Spelling.IsFar(leaf, value) ? Spelling.InAvro(leaf, value) : Spelling.InDotNet(leaf, value);
 

@@ -21,10 +21,10 @@ public enum Colour
 /// <summary>The serializers of the .NET client, for plain types.</summary>
 internal sealed class Serializers(TestNode node) : Way(node)
 {
-    // JSON has the notation of System.Text.Json, in which times are texts and enums are numbers.
-    // System.Text.Json fills an application's class, and throws for 7.0 in an int.
+    // System.Text.Json deserializes into the application's class, and throws if an int is written as 7.0.
     public override bool ReadsLooseJson => false;
 
+    // JSON times and enums are excluded, because System.Text.Json writes times as strings and enums as numbers.
     public override bool Writes(Cell cell) => cell.Format switch
     {
         Format.Avro => cell.Shape.Kind != Kind.Union,
@@ -32,14 +32,14 @@ internal sealed class Serializers(TestNode node) : Way(node)
         _ => cell.Format == Format.Plain,
     };
 
-    // A type that is made at run time cannot say that the texts or records in its lists may be null.
+    // A type constructed at run time has no nullable annotations, so its collections cannot declare nullable references.
     public override bool Reads(Cell cell) => Writes(cell) && !cell.Shape.Levels.Any(level =>
         level is { Kind: Kind.Array or Kind.Map, Inner.Kind: Kind.Optional }
             && cell.Format == Format.Avro
             && !TypeOf(level.Inner).IsValueType);
 
-    // SQL writes a map as a list of entries, as ksqlDB does. System.Text.Json rounds a long number for an application
-    // that asks for a decimal.
+    // Skip maps written by SQL, which writes them as lists of entries, as ksqlDB does. Also skip numbers with too many
+    // digits for a decimal, which System.Text.Json rounds.
     public override bool Passes(Cell cell, Way writer, Shape leaf, object value) =>
         (writer is SqlWay && cell.Shape.Levels.Any(level => level.Kind == Kind.Map)) || (Spelling.IsLong(value));
 

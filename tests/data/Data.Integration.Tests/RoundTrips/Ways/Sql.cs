@@ -9,11 +9,11 @@ internal abstract class SqlWay(TestNode node) : Way(node)
 {
     private static readonly ConcurrentDictionary<(TestNode, Cell), bool> Declared = [];
 
-    // SQL reads narrow numbers, enums and unions, and writes other types in their place.
+    // SQL can read narrow numbers, enums and unions, but would write them as other types.
     public override bool Writes(Cell cell) =>
         cell.Shape.Leaf.Kind is not (Kind.Int8 or Kind.Int16 or Kind.Float or Kind.Enum or Kind.Union);
 
-    /// <summary>As in ksqlDB, no text is read as the end of a day. A row of JSON has its number.</summary>
+    /// <summary>As in ksqlDB, the time 24:00 cannot be given as text, so it is passed as a number.</summary>
     public override object Taken(Cell cell, Shape leaf, object value) =>
         leaf.Kind == Kind.Time && value is Samples.Day ? value : Spelling.InText(leaf, value);
 
@@ -69,7 +69,7 @@ internal sealed class SqlRows(TestNode node) : SqlWay(node)
 {
     public override bool Reads(Cell cell) => cell.Shape.Kind != Kind.Union || cell.Format == Format.Avro;
 
-    /// <summary>As from ksqlDB, a time of day comes without milliseconds, and without seconds that are 0.</summary>
+    /// <summary>As in ksqlDB, a time is returned without milliseconds, and without seconds if they are 0.</summary>
     public override object Shown(Cell cell, Shape leaf, object value)
     {
         if (leaf.Kind != Kind.Time)
@@ -118,7 +118,8 @@ internal sealed class SqlRows(TestNode node) : SqlWay(node)
 }
 
 /// <summary>
-/// <c>INSERT … VALUES</c> with literals, in one format: what it adds to <see cref="SqlRows"/> is the parser.
+/// Writes with <c>INSERT … VALUES</c>. One format suffices, because only the parsing of literals differs from
+/// <see cref="SqlRows"/>.
 /// </summary>
 internal sealed class SqlLiterals(TestNode node) : SqlWay(node)
 {
@@ -147,11 +148,11 @@ internal sealed class SqlPrint(TestNode node) : SqlWay(node)
 
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
     {
-        const string before = ", value: ", behind = ", partition: 0";
+        const string valuePrefix = ", value: ", valueSuffix = ", partition: 0";
         var text =
             await PostAsync("query", $$"""{"ksql":"PRINT {{cell.Topic}} FROM BEGINNING LIMIT {{records.Count}};"}""");
         var values = text.Split('\n').Where(line => line.StartsWith("rowtime: ", StringComparison.Ordinal))
-            .Select(line => line[(line.IndexOf(before, StringComparison.Ordinal) + before.Length)..^behind.Length])
+            .Select(line => line[(line.IndexOf(valuePrefix, StringComparison.Ordinal) + valuePrefix.Length)..^valueSuffix.Length])
             .ToList();
         return await Task.WhenAll(records.Select((_, index) => Guarded(() => Task.FromResult(
             index < values.Count

@@ -1,12 +1,12 @@
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
-/// <summary>A value on its way into a topic. The key tells the way and the sample.</summary>
+/// <summary>A value to write. The key identifies the writing API and the sample.</summary>
 internal sealed record Sent(string Key, object? Row);
 
 /// <summary>A record in a cell's topic.</summary>
 internal sealed record Stored(string Key, byte[] Bytes);
 
-/// <summary>The error that a way gives its user in place of a value.</summary>
+/// <summary>An error that an API reports to its user instead of writing or returning a value.</summary>
 /// <param name="Message">Null for a record that SQL leaves out.</param>
 internal sealed record Rejection(string? Message);
 
@@ -15,7 +15,7 @@ internal abstract class Way(TestNode node)
 {
     public virtual string Name => GetType().Name;
 
-    /// <summary>Whether it has to read JSON as leniently as Kafka's converter does.</summary>
+    /// <summary>Whether this API must read JSON as leniently as Kafka's converter does.</summary>
     public virtual bool ReadsLooseJson => true;
 
     protected TestNode Node => node;
@@ -24,20 +24,20 @@ internal abstract class Way(TestNode node)
 
     public virtual bool Reads(Cell cell) => false;
 
-    /// <summary>Whether a value is beyond the documented limits of this way, which may then refuse it.</summary>
+    /// <summary>Whether a value exceeds the documented limits of this API, which may then reject it.</summary>
     public virtual bool Lacks(Cell cell, Shape leaf, object value) => false;
 
     /// <summary>
-    /// Whether the matrix leaves a value out for this way, because the behaviour of another program decides.
+    /// Whether to skip a value for this API, because third-party behaviour determines the result.
     /// </summary>
     public virtual bool Passes(Cell cell, Way writer, Shape leaf, object value) => false;
 
-    /// <summary>A leaf as this way gives it.</summary>
-    /// <exception cref="OverflowException">The notation has no place for the value.</exception>
+    /// <summary>Converts a scalar to the form in which this API is expected to return it.</summary>
+    /// <exception cref="OverflowException">That form cannot represent the value.</exception>
     public virtual object Shown(Cell cell, Shape leaf, object value) => Spelling.InJson(leaf, value);
 
-    /// <summary>A leaf as this way takes it.</summary>
-    /// <exception cref="OverflowException">The notation has no place for the value.</exception>
+    /// <summary>Converts a scalar to the form in which this API accepts it.</summary>
+    /// <exception cref="OverflowException">That form cannot represent the value.</exception>
     public virtual object Taken(Cell cell, Shape leaf, object value) => Shown(cell, leaf, value);
 
     /// <returns>
@@ -55,11 +55,12 @@ internal abstract class Way(TestNode node)
 
     protected virtual Task<object?> ReadAsync(Cell cell, byte[] bytes) => throw new NotSupportedException();
 
-    /// <summary>Whether an exception is the one by which this way refuses data.</summary>
+    /// <summary>Whether the exception is this API's normal way of rejecting data.</summary>
     protected virtual bool IsRejection(Exception e) => false;
 
     /// <summary>
-    /// Any other exception becomes the result, so that the test reports it with its value and goes on.
+    /// Runs a step and returns its result, a <see cref="Rejection"/>, or the unexpected exception that it threw. The test
+    /// can then report the exception together with the value, and continue.
     /// </summary>
     protected async Task<object?> Guarded(Func<Task<object?>> step)
     {
@@ -74,5 +75,5 @@ internal abstract class Way(TestNode node)
     }
 }
 
-/// <summary>The result for a record that a way has not read, because it tells nothing new.</summary>
+/// <summary>The result for a record that an API skipped, because reading it would add no coverage.</summary>
 internal sealed record Unjudged;

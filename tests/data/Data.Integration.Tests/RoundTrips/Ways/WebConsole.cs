@@ -3,10 +3,10 @@ using Milena.Operations.Records;
 
 namespace Milena.Data.Integration.Tests.RoundTrips.Ways;
 
-/// <summary>What the console's pages call to show records, and to write them in the same form.</summary>
+/// <summary>Writes and reads with the code that the web console uses to display and send records.</summary>
 internal partial class WebConsole(TestNode node) : Way(node)
 {
-    // It writes whole numbers with 64 bits.
+    // The console writes all plain integers with 64 bits, so it cannot write Int32.
     public override bool Writes(Cell cell) => Reads(cell) && cell.Row.Kind != Kind.Int32;
 
     public override bool Reads(Cell cell) => cell.Format != Format.Delimited;
@@ -56,6 +56,7 @@ internal partial class WebConsole(TestNode node) : Way(node)
     protected override async Task<object?> WriteAsync(Cell cell, Sent row) =>
         RecordWriter.Encode(TextOf(row), FormatOf(cell), await Node.SchemaAsync(cell), isShown: true);
 
+    // Trailing zeros of the fractional seconds, including the dot if the fraction is zero.
     [GeneratedRegex(@"\.000$|(?<=\.\d+?)0+$")]
     private static partial Regex LastZeros();
 }
