@@ -150,15 +150,15 @@ public sealed class ProtobufSchemaTests
     [Fact]
     public void A_message_of_an_import_is_compared_where_it_is_used()
     {
-        ParsedSchema With(string imported) => ParsedSchema.Parse(
+        ParsedSchema ParseWithImport(string imported) => ParsedSchema.Parse(
             SchemaFormat.Protobuf, "import \"n.proto\"; message M { optional x.N n = 1; }",
             [new ReferencedSchema("n.proto", "package x; " + imported, [])]);
         Assert.Empty(
-            With("message N { optional int64 a = 1; }")
-                .FindProblemsReading(With("message N { optional int32 a = 1; }")));
+            ParseWithImport("message N { optional int64 a = 1; }")
+                .FindProblemsReading(ParseWithImport("message N { optional int32 a = 1; }")));
         Assert.Contains(
-            With("message N { optional string a = 1; }")
-                .FindProblemsReading(With("message N { optional int32 a = 1; }")),
+            ParseWithImport("message N { optional string a = 1; }")
+                .FindProblemsReading(ParseWithImport("message N { optional int32 a = 1; }")),
             problem => problem.Contains("'#/M/1/1'"));
         Assert.Contains(
             "'n.proto'",

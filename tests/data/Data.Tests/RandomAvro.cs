@@ -2,10 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Data.Tests;
 
-/// <summary>Random Avro schemas as JSON, and the changes that people make to them.</summary>
+/// <summary>Generates random Avro schemas as JSON, and applies typical schema changes to them.</summary>
 internal sealed class RandomAvro(Random random)
 {
-    // Without bytes: Apache.Avro for .NET does not read them as strings, which the specification permits.
+    // "bytes" is omitted: the specification allows reading bytes as a string, but Apache.Avro for .NET cannot.
     private static readonly string[] Primitives = ["null", "boolean", "int", "long", "float", "double", "string"];
 
     private int _names;
@@ -127,7 +127,7 @@ internal sealed class RandomAvro(Random random)
         static JsonNode? JsonValue<T>(T number) => System.Text.Json.Nodes.JsonValue.Create(number);
     }
 
-    /// <summary>To a type that may read the old one.</summary>
+    /// <summary>Returns a changed type that can often, but not always, read data of the given type.</summary>
     private JsonNode Widen(JsonNode type)
     {
         if (type is JsonArray union)

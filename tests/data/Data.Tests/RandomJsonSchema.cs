@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Data.Tests;
 
-/// <summary>Random JSON Schemas, changes that people make to them, and data that is valid by them.</summary>
+/// <summary>Generates random JSON Schemas, typical changes to them, and valid data for them.</summary>
 internal sealed class RandomJsonSchema(Random random)
 {
     private static readonly string[] Names = ["a", "b", "c", "d", "e"];
@@ -166,6 +166,7 @@ internal sealed class RandomJsonSchema(Random random)
         }
         else
         {
+            // The keywords that start with "m" are the bounds: minimum, maxLength and so on.
             var bounds = schema.Select(member => member.Key).Where(key => key.StartsWith('m')).ToList();
             if (bounds.Count == 0 || random.Next(4) == 0)
             {

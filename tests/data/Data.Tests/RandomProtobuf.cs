@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// Random Protobuf schemas of two messages, changes that people make to them, and data of theirs as JSON.
+/// Generates random Protobuf schemas with two messages (M and N), typical changes to them, and matching data as JSON.
 /// </summary>
 internal sealed class RandomProtobuf(Random random)
 {
@@ -79,7 +79,7 @@ internal sealed class RandomProtobuf(Random random)
         "E" => random.Next(2) == 0 ? "C" : "B",
         "bool" => random.Next(2) == 0,
         "string" => new string('ä', random.Next(3)),
-        // In UTF-8: strings and bytes may replace each other.
+        // The bytes must be valid UTF-8, because a compatible change may turn the field into a string.
         "bytes" => Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(new string('ö', random.Next(3)))),
         "float" => random.NextSingle(),
         "double" => random.NextDouble(),

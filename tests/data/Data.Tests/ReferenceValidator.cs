@@ -1,8 +1,8 @@
 namespace Milena.Data.Tests;
 
 /// <summary>
-/// Schemas of JsonSchema.Net. Each has a registry of its own: the shared one breaks when tests beside each other fill
-/// it.
+/// Creates JsonSchema.Net validators. Each gets its own schema registry, because the shared one breaks when parallel
+/// tests add to it.
 /// </summary>
 internal static class ReferenceValidator
 {

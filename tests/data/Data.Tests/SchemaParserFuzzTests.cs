@@ -64,7 +64,7 @@ public sealed class SchemaParserFuzzTests
             {
                 var isRegistered = random.Next(2) == 0;
                 var schema = ParsedSchema.Parse(format, text, isRegistered: isRegistered);
-                // What is accepted can be stored and read again.
+                // An accepted schema must survive being stored as text and parsed again.
                 var stored = ParsedSchema.Parse(format, schema.CanonicalText, isRegistered: true);
                 Assert.Equal(schema.CanonicalText, stored.CanonicalText);
                 Assert.Equal(

@@ -4,14 +4,15 @@ using Milena.Support;
 namespace Milena.Foundation.Tests.Fuzz;
 
 /// <summary>
-/// The produce path's first readers, against batches that are random, damaged, and damaged under a right CRC.
+/// Fuzzes the batch validation of the produce path with random batches, corrupt batches, and corrupt batches whose CRC
+/// is correct.
 /// </summary>
 public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     private const long NowMs = 1_700_000_000_000;
     private const int CasesPerRun = 100;
 
-    // What a rejection of single records costs: a sentence for each record, which takes seven bytes or more.
+    // The allocation limit allows for one error message per rejected record. A record can be as small as seven bytes.
     private const int AllocatedAtLeast = 16 * 1024;
     private const int AllocatedPerByte = 64;
 
@@ -32,12 +33,12 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         var damaged = DamageBatch(RandomBatch(random), random);
         var batch = damaged;
         var rules = RandomRules(random);
-        var isPlain = RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None
+        var isUncompressed = RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None
             || header.Codec == CompressionCodec.None;
         var bound = Allocation.Buffer + AllocatedAtLeast + ((long)AllocatedPerByte * batch.Length)
-            + (isPlain && rules.TargetCodec is null ? 0 : 3L * Compression.DecompressedBound(batch.Length));
+            + (isUncompressed && rules.TargetCodec is null ? 0 : 3L * Compression.DecompressedBound(batch.Length));
         var result = default(BatchValidation);
-        // Batches are stamped in place.
+        // Validation modifies the batch in place, so each measurement gets a fresh copy.
         var allocated = Allocation.Of(
             () => batch = (byte[])damaged.Clone(), copy => result = BatchValidator.Validate(copy, rules), bound);
         using var replacement = result.Replacement;
@@ -73,7 +74,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
             random.NextBytes(bytes);
             if (bytes.Length > 0 && random.Next(2) == 0)
             {
-                // A first length that fits lets the walk go on inside the record.
+                // Start with a valid record length (zigzag-encoded), so that the reader gets to the record's fields.
                 bytes[0] = (byte)(2 * Math.Min(63, bytes.Length - 1));
             }
 
@@ -107,7 +108,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     }
 
     /// <summary>
-    /// What was found valid is a batch that readers behind the log can read: its CRC, its header and every record.
+    /// Asserts that a batch that passed validation has a correct CRC, a correct header and readable records.
     /// </summary>
     private static void AssertReadable(byte[] batch, int records)
     {
@@ -156,7 +157,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
             return null;
         }
 
-        // Compressible and not: half the time one byte over and over.
+        // Half of the values stay all zeros, so that both compressible and incompressible data occur.
         var bytes = new byte[random.Next(50)];
         if (random.Next(2) == 0)
         {

@@ -5,7 +5,7 @@ using Milena.Protocol.Generator;
 
 namespace Milena.Foundation.Tests.Fuzz;
 
-/// <summary>A generated codec behind one shape, and the spec it was made from.</summary>
+/// <summary>A non-generic wrapper around a generated message codec, with the spec it was generated from.</summary>
 internal abstract class Codec(MessageSpec spec)
 {
     public static IReadOnlyDictionary<string, Codec> All { get; } = Specs.Messages.Values.ToDictionary(

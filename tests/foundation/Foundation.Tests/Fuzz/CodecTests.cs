@@ -9,8 +9,8 @@ namespace Milena.Foundation.Tests.Fuzz;
 [Trait("Set", "Full")]
 public sealed class CodecTests(Xunit.Abstractions.ITestOutputHelper output)
 {
-    // A message object and its lists cost something even when it says nothing; beyond that, each byte that came may
-    // cost as much as the densest messages do: structs of a few bytes that hold several empty lists.
+    // The allocation limit has a fixed part, for an empty message object and its lists, and a part per input byte. The
+    // latter is set by the densest messages: arrays of tiny structs that each hold several empty lists.
     private const int AllocatedAtLeast = 2048;
     private const int AllocatedPerByte = 40;
     private const int DenseCases = 8;

@@ -52,7 +52,7 @@ internal static class Damage
         ];
 
     /// <summary>
-    /// A count of as many elements as bytes follow, and bytes that look like the smallest elements there are.
+    /// Sets a large element count and follows it with filler bytes, which may decode as that many minimal elements.
     /// </summary>
     private static byte[] Flood(byte[] bytes, LengthMark mark, Random random)
     {

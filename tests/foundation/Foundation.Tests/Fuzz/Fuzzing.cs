@@ -3,11 +3,11 @@ using Milena.Support;
 
 namespace Milena.Foundation.Tests.Fuzz;
 
-/// <summary>How much is tried, and from which seed.</summary>
+/// <summary>Controls the seed and the number of cases of the fuzz tests.</summary>
 /// <remarks>
-/// <c>FUZZ_SEED</c> and <c>FUZZ_COUNT</c> (cases a codec and version) override what is below. With
-/// <c>PROFILE=nightly</c> a hundred times as much is tried, from a new seed each night. A failure names its seed and
-/// case, which alone repeat it.
+/// The environment variables <c>FUZZ_SEED</c> and <c>FUZZ_COUNT</c> (cases per codec and version) override the defaults.
+/// <c>PROFILE=nightly</c> runs a hundred times as many cases with a random seed. A failure reports its seed and case
+/// number, which are enough to reproduce it.
 /// </remarks>
 internal static class Fuzzing
 {

@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Foundation.Tests.Fuzz;
 
-/// <summary>Metadata records in their frame: a version, a type, the record's version, then the record.</summary>
+/// <summary>Fuzzes framed metadata records: frame version, record type, record version, then the record.</summary>
 public sealed class MetadataRecordTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     private const int CasesPerRun = 100;

@@ -12,10 +12,10 @@ internal enum LengthForm
     Varint,
 }
 
-/// <summary>Where a length or count stands in a sample, and how it is written.</summary>
+/// <summary>The position and encoding of a length or count in a sample, so that a fuzzer can corrupt it.</summary>
 internal readonly record struct LengthMark(int Position, int Bytes, LengthForm Form);
 
-/// <summary>A valid body of random content, written from the spec alone: it shares no code with the codecs that it tries.</summary>
+/// <summary>A valid message body with random content. It is built from the spec alone, independently of the codecs under test.</summary>
 internal sealed class Sample
 {
     private const int MaxElements = 3;
@@ -43,14 +43,14 @@ internal sealed class Sample
 
     public List<LengthMark> Lengths { get; } = [];
 
-    /// <summary>Whether it has tagged fields that no version knows. Readers skip them, and do not write them again.</summary>
+    /// <summary>Whether the sample has tags that the spec does not define. Readers skip those, so they do not round-trip.</summary>
     public bool HasUnknownTags { get; private set; }
 
     public byte[] Bytes => [.. _bytes];
 
     public static Sample Of(MessageSpec message, short version, Random random) => new(message, version, random);
 
-    /// <summary>A valid body that is nearly all one array, of as small elements as there are; null where the version has none.</summary>
+    /// <summary>Builds a body that consists mostly of one long array of minimal elements, or null if the version has no array.</summary>
     public static Sample? Dense(MessageSpec message, short version, Random random)
     {
         var versions = new Versions(version, version);
@@ -61,7 +61,7 @@ internal sealed class Sample
 
     private bool IsVersionIn(Versions versions) => versions.Overlaps(new Versions(_version, _version));
 
-    /// <param name="mustDiffer">Every value is other than its default, so that a tagged field that holds them is written again.</param>
+    /// <param name="mustDiffer">Whether to avoid default values. Codecs omit a tagged field that has its default, so it would not round-trip.</param>
     private void WriteFields(List<FieldSpec> fields, bool mustDiffer)
     {
         foreach (var field in fields.Where(field => IsVersionIn(field.Versions) && !IsVersionIn(field.Tagged)))
@@ -95,6 +95,7 @@ internal sealed class Sample
         }
     }
 
+    /// <summary>Prefixes the output of <paramref name="write"/> with its size, and shifts the length marks inside it.</summary>
     private void WriteSized(Action write)
     {
         var start = _bytes.Count;
@@ -132,6 +133,7 @@ internal sealed class Sample
         {
             if (!field.IsPrimitive && IsVersionIn(field.Nullable))
             {
+                // A nullable struct starts with a marker: 1 if present, 0xFF if null.
                 _bytes.Add(1);
             }
 

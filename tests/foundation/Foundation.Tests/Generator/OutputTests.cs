@@ -1,6 +1,6 @@
 namespace Milena.Foundation.Tests.Generator;
 
-/// <summary>What the generated code does, seen by compiling and running it.</summary>
+/// <summary>Compiles and runs the generated code. Expected hex strings are split at field boundaries.</summary>
 public sealed class OutputTests
 {
     private const string Spec = """
@@ -59,8 +59,8 @@ public sealed class OutputTests
         return $"{Thing.TryRead(new byte[8], 0, out _)} {Thing.TryRead(new byte[9], 0, out _)}";
         """));
 
-    // 20,001 elements of two bytes each in 40,000 bytes: refused by the least that they need, not by running out on the
-    // way.
+    // The input declares 20,001 two-byte elements but has only 40,000 bytes. The reader must reject it up front, based on
+    // the minimum element size.
     [Fact]
     public void An_array_that_its_bytes_cannot_hold_is_refused_before_it_is_allocated() => Assert.Equal("False True", GeneratorHarness.Run(Spec, """
         var bytes = new byte[8 + 40_000];

@@ -21,9 +21,9 @@ public sealed class DurationMetricTests
         foreach (var quantile in new[] { 0, 0.5, 0.9, 0.99, 1 })
         {
             var found = reading.Quantile(quantile);
-            var right = all[Math.Max(0, (int)Math.Ceiling(quantile * all.Count) - 1)];
+            var exact = all[Math.Max(0, (int)Math.Ceiling(quantile * all.Count) - 1)];
             Assert.InRange(
-                found.TotalMicroseconds, Math.Floor(right.TotalMicroseconds), (right.TotalMicroseconds * 1.25) + 1);
+                found.TotalMicroseconds, Math.Floor(exact.TotalMicroseconds), (exact.TotalMicroseconds * 1.25) + 1);
         }
 
         Assert.Equal(
@@ -51,11 +51,11 @@ public sealed class DurationMetricTests
     [Fact]
     public void Two_readings_add_up_and_durations_of_zero_stay_zero()
     {
-        var none = new Durations(_time);
-        var some = new Durations(_time);
-        none.Add(TimeSpan.Zero);
-        some.Add(TimeSpan.FromMilliseconds(4));
-        var both = none.Read().With(some.Read());
+        var zeroDurations = new Durations(_time);
+        var nonZeroDurations = new Durations(_time);
+        zeroDurations.Add(TimeSpan.Zero);
+        nonZeroDurations.Add(TimeSpan.FromMilliseconds(4));
+        var both = zeroDurations.Read().With(nonZeroDurations.Read());
         Assert.Equal((2, TimeSpan.FromMilliseconds(2), TimeSpan.Zero), (both.Count, both.Mean, both.Quantile(0.5)));
         Assert.InRange(both.Quantile(1).TotalMilliseconds, 4, 5);
     }

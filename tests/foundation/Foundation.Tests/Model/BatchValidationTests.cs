@@ -28,10 +28,10 @@ public sealed class BatchValidationTests
     public void A_wrong_maximum_timestamp_is_corrected(CompressionCodec codec)
     {
         var batch = Batch(codec);
-        var sound = batch.ToArray();
+        var original = batch.ToArray();
         RecordBatchHeader.SetMaxTimestamp(batch, 77);
         Assert.True(BatchValidator.Validate(batch, Rules()).IsValid);
-        Assert.Equal(sound, batch);
+        Assert.Equal(original, batch);
     }
 
     [Theory]
@@ -122,7 +122,7 @@ public sealed class BatchValidationTests
     public void A_large_batch_is_taken_however_well_it_packs(CompressionCodec codec) =>
         Assert.True(BatchValidator.Validate(CreateRepetitiveBatch(codec, mebibytes: 48), Rules()).IsValid);
 
-    // A client splits a batch that is too large, and sends a corrupt one again as it is.
+    // The error code matters: a client splits a batch that is too large, but resends a corrupt one unchanged.
     [Theory]
     [InlineData(CompressionCodec.Gzip)]
     [InlineData(CompressionCodec.Snappy)]
@@ -160,6 +160,7 @@ public sealed class BatchValidationTests
     [Fact]
     public void Clients_may_not_send_control_batches_nor_base_offsets_nor_half_a_producer()
     {
+        // In order: the control bit, a non-zero base offset, a producer ID without epoch and sequence, an unknown codec.
         Assert.Equal(
             ErrorCode.InvalidRecord, ValidateAfterChange(batch => batch[RecordBatchHeader.AttributesAt + 1] |= 0x20));
         Assert.Equal(ErrorCode.InvalidRecord, ValidateAfterChange(batch => RecordBatchHeader.SetBaseOffset(batch, 1)));
@@ -180,11 +181,11 @@ public sealed class BatchValidationTests
     public void A_gap_in_the_offset_deltas_is_invalid()
     {
         var batch = Batch(CompressionCodec.None);
-        var first = batch[RecordBatchHeader.Size] >> 1;
-        // length, attributes, timestamp delta (0), offset delta: the second record's stands after two one-byte varints
-        // of its body
-        var second = RecordBatchHeader.Size + 1 + first;
-        batch[second + 3] = 4;
+        var firstRecordLength = batch[RecordBatchHeader.Size] >> 1;
+        // A record starts with its length, attributes, timestamp delta and offset delta, here one byte each. Change the
+        // second record's offset delta from 1 to 2, which is 4 in zigzag encoding.
+        var secondRecordStart = RecordBatchHeader.Size + 1 + firstRecordLength;
+        batch[secondRecordStart + 3] = 4;
         RecordBatchHeader.SetCrc(batch);
         Assert.Equal(ErrorCode.InvalidRecord, BatchValidator.Validate(batch, Rules()).Error);
     }

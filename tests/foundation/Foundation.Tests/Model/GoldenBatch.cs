@@ -5,7 +5,7 @@ using Milena.Model;
 namespace Milena.Foundation.Tests.Model;
 
 /// <summary>
-/// One line of Reference/batches.jsonl: a batch that the reference's library wrote, and what is in it.
+/// One line of Reference/batches.jsonl: a batch written by Kafka's Java library, and its expected contents.
 /// </summary>
 public sealed record GoldenBatch(
     string Name,

@@ -62,12 +62,12 @@ public sealed class GoldenBatchTests
             IsTransactional = header.IsTransactional,
             IsControl = header.IsControl,
         };
-        foreach (var (record, view) in golden.Records.Zip(ReadStoredTimestamps(golden.Bytes)))
+        foreach (var (record, timestamp) in golden.Records.Zip(ReadStoredTimestamps(golden.Bytes)))
         {
-            builder.Add(view, record.Key, record.Value, record.ReadHeaders());
+            builder.Add(timestamp, record.Key, record.Value, record.ReadHeaders());
         }
         var built = builder.Build();
-        // Compressors of different makers choose different bytes for the same records.
+        // Compression libraries differ in their output, so only uncompressed batches are compared byte for byte.
         if (header.Codec == CompressionCodec.None)
         {
             Assert.Equal(golden.Hex, Convert.ToHexStringLower(built));
@@ -82,7 +82,7 @@ public sealed class GoldenBatchTests
     {
         var golden = GoldenBatch.Named(name);
         var bytes = golden.Bytes;
-        // Only a broker may say LogAppendTime, and it does so after this check.
+        // Only the broker may set LogAppendTime, after this check, so a batch that already has it is rejected.
         if (golden.TimestampType == "LogAppendTime")
         {
             var appendTime = new BatchRules
@@ -101,8 +101,8 @@ public sealed class GoldenBatchTests
         Assert.Equal(golden.Hex, Convert.ToHexStringLower(bytes));
     }
 
-    // With LogAppendTime the stored deltas are still the senders' own; what readers see is the batch's maximum
-    // timestamp.
+    // With LogAppendTime, consumers see the batch's maximum timestamp, but the records still store the producer's
+    // timestamps. The stored ones are needed to rebuild the batch.
     private static List<long> ReadStoredTimestamps(byte[] batch)
     {
         RecordBatchHeader.TryRead(batch, out var header);

@@ -31,13 +31,13 @@ public sealed class ServiceThreadsTests
     [Fact]
     public async Task Blocked_work_does_not_keep_other_work_waiting()
     {
-        using var all = new Barrier(Environment.ProcessorCount + 40);
+        using var barrier = new Barrier(Environment.ProcessorCount + 40);
 
-        var met = await Task.WhenAll(Enumerable.Range(0, all.ParticipantCount).Select(_ => ServiceThreads.Run(Meet)));
+        var reachedBarrier = await Task.WhenAll(Enumerable.Range(0, barrier.ParticipantCount).Select(_ => ServiceThreads.Run(WaitAtBarrier)));
 
-        Assert.DoesNotContain(false, met);
+        Assert.DoesNotContain(false, reachedBarrier);
 
-        bool Meet() => all.SignalAndWait(Wait.Timeout);
+        bool WaitAtBarrier() => barrier.SignalAndWait(Wait.Timeout);
     }
 
     [Fact]

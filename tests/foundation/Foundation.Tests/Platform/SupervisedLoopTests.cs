@@ -13,6 +13,7 @@ public sealed class SupervisedLoopTests
     private readonly SkippingTime _time = new();
     private int _runs;
 
+    /// <summary>Where the loop runs: on the thread pool, in the caller's context, or on a dedicated thread.</summary>
     public static TheoryData<string> Ways() => ["pool", "caller", "thread"];
 
     private SupervisedLoop Restarts =>
@@ -24,6 +25,7 @@ public sealed class SupervisedLoopTests
     {
         await RunAsync(way, Restarts, () =>
         {
+            // The first seven runs fail. The sixth lasts long enough to reset the backoff.
             _time.Advance(_runs == 6 ? 11 * Second : TimeSpan.Zero);
             FailIf(_runs <= 7);
         });
@@ -135,7 +137,7 @@ public sealed class SupervisedLoopTests
         }
     }
 
-    /// <summary>Notes each pause, and ends it at once.</summary>
+    /// <summary>Records the delay of each timer and fires the timer immediately.</summary>
     private sealed class SkippingTime : FakeTimeProvider
     {
         public List<TimeSpan> Pauses { get; } = [];

@@ -2,7 +2,7 @@ using Milena.Protocol.Generator;
 
 namespace Milena.Foundation.Tests.Protocol;
 
-/// <summary>A spec is also the page on which one looks up what a field means.</summary>
+/// <summary>The spec files also serve as the protocol's reference documentation, so every field needs a comment.</summary>
 public sealed class CommentTests
 {
     public static TheoryData<string> Files => [.. Specs.Files];

@@ -4,7 +4,7 @@ using Milena.Protocol.Generator;
 
 namespace Milena.Foundation.Tests.Protocol;
 
-/// <summary>Holds every spec, field by field, to the definitions of the reference.</summary>
+/// <summary>Compares every spec, field by field, with Apache Kafka's message definitions (the reference).</summary>
 public sealed class DefinitionTests
 {
     /// <summary>Tagged fields from this number on are Milena's own. Kafka's readers skip them.</summary>
@@ -78,7 +78,7 @@ public sealed class DefinitionTests
         var tagged = Text(field, "taggedVersions");
         var tagNumber = field.TryGetProperty("tag", out var tag) ? tag.GetInt32() : -1;
 
-        // Null is written as text; JSON's own null says that no default is given, and the golden bytes agree.
+        // A null default is written as the string "null". A JSON null means no default, as the golden files confirm.
         var hasDefault = field.TryGetProperty("default", out var value) && value.ValueKind != JsonValueKind.Null;
         var defaultText = hasDefault ? value.ToString() : null;
         var facts = new Facts(
@@ -109,7 +109,7 @@ public sealed class DefinitionTests
         ];
     }
 
-    /// <summary>A default in one form, since nothing, 0 and 0x0 are the same number.</summary>
+    /// <summary>Normalizes a default value, so that a missing default, 0 and 0x0 compare as equal.</summary>
     private static string NormalizeDefault(string type, string? text) => type switch
     {
         _ when text == "null" => "null",
@@ -125,7 +125,7 @@ public sealed class DefinitionTests
     private static string Text(JsonElement element, string property, string otherwise = "none") =>
         element.TryGetProperty(property, out var value) ? value.GetString()! : otherwise;
 
-    // The records of the group coordinator begin their fields with small letters.
+    // Field names in the group coordinator's records start with a lowercase letter.
     private static string Capitalized(string name) => char.ToUpperInvariant(name[0]) + name[1..];
 
     private sealed record Facts(

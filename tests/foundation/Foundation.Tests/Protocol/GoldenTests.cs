@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Foundation.Tests.Protocol;
 
-/// <summary>Holds every codec to bytes that the released Java library wrote, in both directions.</summary>
+/// <summary>Checks that every codec reads and writes exactly the bytes that Kafka's released Java library wrote.</summary>
 public sealed class GoldenTests
 {
     private static readonly string Reference = Path.Combine(AppContext.BaseDirectory, "Protocol", "Reference");

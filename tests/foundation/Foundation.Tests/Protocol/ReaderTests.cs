@@ -14,7 +14,8 @@ public sealed class ReaderTests
     [InlineData(ProtocolReader.MaxElements + 1, false)]
     public void An_array_has_a_million_elements_at_most(int elements, bool isRead)
     {
-        // DeleteGroups version 2: a compact array of compact strings, the empty one of which takes a byte.
+        // DeleteGroups v2 is a compact array of compact strings. Each filler byte 1 is an empty string, and the final 0
+        // is the number of tagged fields.
         var body = WriteBody(
             (ref ProtocolWriter writer) => writer.WriteUnsignedVarint((uint)elements + 1),
             trailing: elements + 1,
@@ -90,6 +91,7 @@ public sealed class ReaderTests
     [InlineData((short.MaxValue / 3) + 1, false)]
     public void A_string_that_replacement_would_make_too_long_for_a_response_is_refused(int length, bool accepted)
     {
+        // Each invalid byte becomes U+FFFD, which takes three bytes when the string is written to a response.
         byte[] bytes = [.. Enumerable.Repeat((byte)0x80, length)];
         byte[] body = [0, 0, 0, 1, (byte)(length >> 8), (byte)length, .. bytes];
         Assert.Equal(accepted, DeleteGroupsRequest.TryRead(body, 1, out var read));

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Milena.Foundation.Tests.Security;
 
-/// <summary>Writes what decisions and logins cost; the figures of the project's page are from here.</summary>
+/// <summary>Prints how long authorization decisions and logins take. The documentation's figures come from here.</summary>
 public class AclScaleTests(ITestOutputHelper output)
 {
     private const int Rules = 10_000;

@@ -137,7 +137,7 @@ public class AclTests
         }));
     }
 
-    /// <summary>The rules of Kafka's documentation, one after the other.</summary>
+    /// <summary>A straightforward implementation of the ACL semantics in Kafka's documentation.</summary>
     private static bool IsAllowedByModel(
         List<AccessRule> rules,
         Principal principal,
@@ -160,14 +160,14 @@ public class AclTests
             return false;
         }
 
-        Operation[] enough = operation switch
+        Operation[] grantingOperations = operation switch
         {
             Operation.Describe =>
                 [Operation.All, Operation.Describe, Operation.Read, Operation.Write, Operation.Delete, Operation.Alter],
             Operation.DescribeConfigs => [Operation.All, Operation.DescribeConfigs, Operation.AlterConfigs],
             _ => [Operation.All, operation],
         };
-        return forClient.Exists(rule => rule.Permission == RulePermission.Allow && enough.Contains(rule.Operation))
+        return forClient.Exists(rule => rule.Permission == RulePermission.Allow && grantingOperations.Contains(rule.Operation))
             || (forResource.Count == 0 && withoutRule);
     }
 

@@ -33,7 +33,7 @@ public sealed class AuditTrailTests
         Assert.False(trail.Wants(Alice, Operation.Read, Resource.Topic("audit"), isGranted: true));
         Assert.False(trail.Wants(AuditTrail.Writer, Operation.Create, Resource.Topic("audit"), isGranted: true));
         Assert.True(trail.Wants(Alice, Operation.Delete, Resource.Topic("audit"), isGranted: true));
-        // Whoever may log in for services could call itself the writer.
+        // The writer's other operations are audited, because any user who may act as a service could impersonate it.
         Assert.True(trail.Wants(AuditTrail.Writer, Operation.Delete, Resource.Topic("audit"), isGranted: true));
         Assert.True(trail.Wants(AuditTrail.Writer, Operation.Delete, Resource.Topic("orders"), isGranted: true));
     }

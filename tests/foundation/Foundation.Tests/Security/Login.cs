@@ -3,7 +3,7 @@ using Milena.Security.Authentication;
 
 namespace Milena.Foundation.Tests.Security;
 
-/// <summary>Drives an exchange with texts.</summary>
+/// <summary>Helpers that run a SASL exchange with strings instead of bytes.</summary>
 internal static class Login
 {
     public static IExchange Begin(this IMechanism mechanism) =>

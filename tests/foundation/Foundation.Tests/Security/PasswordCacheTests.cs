@@ -3,7 +3,7 @@ using Milena.Security.Authentication;
 
 namespace Milena.Foundation.Tests.Security;
 
-/// <summary>Passwords that come with each request are judged once in a while.</summary>
+/// <summary>Tests the cache that avoids verifying a password again on every request.</summary>
 public sealed class PasswordCacheTests : IPasswords
 {
     private readonly FakeTimeProvider _time = new();

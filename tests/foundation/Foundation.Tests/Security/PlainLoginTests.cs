@@ -3,6 +3,7 @@ using Milena.Security.Authentication;
 
 namespace Milena.Foundation.Tests.Security;
 
+/// <summary>A SASL/PLAIN message is the identity to act as (optional), the user and the password, separated by \0.</summary>
 public class PlainLoginTests
 {
     private readonly PlainMechanism _plain =
@@ -68,7 +69,7 @@ public class PlainLoginTests
         Assert.IsType<ExchangeStep.Rejected>(await plain.Begin().Say("From:10.0.0.1/User:alice\0alice\0secret"));
     }
 
-    /// <summary>Connectors are often a super user, and brokers need not be.</summary>
+    /// <summary>The Connect service is often a super user, while the broker's login may not be one.</summary>
     [Fact]
     public async Task Nobody_becomes_a_super_user_by_acting_as_a_service()
     {
@@ -81,7 +82,7 @@ public class PlainLoginTests
         Assert.IsType<ExchangeStep.Accepted>(await plain.Begin().Say("Service:connect\0admin\0secret"));
     }
 
-    /// <summary>Rules may let a service do more from one host than from another.</summary>
+    /// <summary>ACLs can depend on the host, so claiming another host could give a service more permissions.</summary>
     [Fact]
     public async Task A_service_does_not_say_from_where_it_asks()
     {

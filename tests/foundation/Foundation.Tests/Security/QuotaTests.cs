@@ -5,6 +5,7 @@ using Milena.Security.Quotas;
 
 namespace Milena.Foundation.Tests.Security;
 
+/// <summary>The quota window is 10 seconds, so a client may burst ten times its rate before it is throttled.</summary>
 public class QuotaTests
 {
     private static readonly Principal Alice = Principal.User("alice");
@@ -49,7 +50,7 @@ public class QuotaTests
     public void The_most_precise_quota_counts()
     {
         var anyone = new QuotaPart(null);
-        // From the least precise to the most: each beats all before it.
+        // Ordered from least to most specific: each entry overrides all earlier ones.
         (QuotaPart? User, QuotaPart? ClientId)[] order =
             [
                 (null, anyone), (null, new("app")), (anyone, null), (anyone, anyone), (anyone, new("app")),

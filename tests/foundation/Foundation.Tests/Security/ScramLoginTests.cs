@@ -179,7 +179,7 @@ public class ScramLoginTests
     }
 }
 
-/// <summary>The client's half, written from the RFC apart from the server's.</summary>
+/// <summary>The client side of SCRAM, implemented from the RFC independently of the server code.</summary>
 internal static class ScramClient
 {
     public static byte[] Final(ScramHash hash, string password, string bare, string challenge, string header = "n,,")

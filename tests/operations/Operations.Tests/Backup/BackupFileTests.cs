@@ -14,7 +14,7 @@ public sealed class BackupFileTests : IDisposable
         using var store = new FolderStore(_folder);
         await using var writer =
             new PartitionFileWriter(first => store.Create($"orders-0/{first}"), first: 5, maxBytes: 1);
-        // Two of them fill a batch.
+        // Two of these records fill a batch, and with maxBytes: 1 each batch gets its own file.
         for (var offset = 7; offset < 12; offset++)
         {
             await writer.AddAsync(

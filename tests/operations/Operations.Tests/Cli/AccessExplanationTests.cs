@@ -8,7 +8,7 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>One node with access rules, so that a rule is in force when the command that added it ends.</summary>
+/// <summary>A cluster with ACLs. It has only one node, so an ACL is in effect as soon as its command returns.</summary>
 public sealed class RuledCluster() : MilenaFixture(new TestBrokerOptions
 {
     SchemaRegistry = true,
@@ -47,7 +47,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
             (await Admin.CreateAclsAsync(rules)).ThrowIfFailed();
             foreach (var topic in new[] { "orders", "order-book", "audit" })
             {
-                // The broker tells a client what it may do, and refuses if the client may not even describe the topic.
+                // The broker returns the client's authorized operations, or an error if it may not describe the topic.
                 var onTopic = (await client.Admin.DescribeTopicsAsync([topic], includeAuthorizedOperations: true))
                     .Values.GetValueOrDefault(topic);
                 foreach (var (produces, operation) in new[] { (false, AclOperation.Read), (true, AclOperation.Write) })
@@ -76,14 +76,14 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
 
         AclRule RandomRule() => new(
             AclResourceType.Topic,
-            Any("orders", "order", "order*", "*", "*", "audit"),
-            Any("User:rita", "User:rita", "User:*", "User:Rita"),
-            Any(AclOperation.Read, AclOperation.Write, AclOperation.All, AclOperation.Describe),
-            Any(AclPermission.Allow, AclPermission.Allow, AclPermission.Allow, AclPermission.Deny),
-            Any(AclPattern.Literal, AclPattern.Literal, AclPattern.Prefixed),
-            Any("*", "*", "127.0.0.1", "10.0.0.7"));
+            PickRandom("orders", "order", "order*", "*", "*", "audit"),
+            PickRandom("User:rita", "User:rita", "User:*", "User:Rita"),
+            PickRandom(AclOperation.Read, AclOperation.Write, AclOperation.All, AclOperation.Describe),
+            PickRandom(AclPermission.Allow, AclPermission.Allow, AclPermission.Allow, AclPermission.Deny),
+            PickRandom(AclPattern.Literal, AclPattern.Literal, AclPattern.Prefixed),
+            PickRandom("*", "*", "127.0.0.1", "10.0.0.7"));
 
-        T Any<T>(params T[] values) => values[random.Next(values.Length)];
+        T PickRandom<T>(params T[] values) => values[random.Next(values.Length)];
     }
 
     [Fact]
@@ -107,6 +107,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         var json = JsonNode.Parse((await RunAsync("admin", $"{why} --output json")).Output)!;
         Assert.Matches("(?ms)^result .*^FIX", rejected.Output);
         Assert.StartsWith("User:vera may not consume", (string?)json["answer"]);
+        // Run each suggested command.
         foreach (var fix in json["cures"]!.AsArray())
         {
             var command = ((string)fix!["cure"]!)["milena ".Length..];
@@ -272,7 +273,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         Assert.Matches("orders .* ok\n", (await RunAsync(user, "topic list")).Succeeded());
         Assert.Matches("health +ok\n", (await RunAsync(user, "topic describe orders")).Succeeded());
 
-        // This denial marks the end of the user's records.
+        // Cause one denial as a marker: once it is in the audit topic, the user's earlier events are there too.
         var marker = $"last-of-{user}";
         await Assert.ThrowsAsync<ClientException>(() => client.Admin.DeleteTopicAsync(marker));
         var audit = await Wait.UntilAsync(
@@ -287,6 +288,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
         Assert.Contains("Whether disks are full or damaged is unknown", status.Errors, StringComparison.Ordinal);
     }
 
+    // One shell argument: either single-quoted or free of white space.
     [GeneratedRegex("'([^']*)'|(\\S+)")]
     private static partial Regex Words();
 
@@ -302,7 +304,7 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
             });
     }
 
-    /// <param name="command">As typed in a shell, without the program.</param>
+    /// <param name="command">The command line as typed in a shell, without the program name.</param>
     private async Task<Run> RunAsync(string user, string command)
     {
         await File.WriteAllTextAsync(

@@ -29,7 +29,7 @@ public sealed class AclPruningTests(RuledCluster cluster) : IClassFixture<RuledC
         Assert.Contains(
             "The ACLs of User:ci are not in the file, and not pruned", run.Errors, StringComparison.Ordinal);
 
-        // A file that has rules for the login says what it is to have.
+        // If the file lists ACLs for the current user, that user's other ACLs are pruned after all.
         run = await PruneAsync("ci", "rules: [{user: ci, allow: all, cluster: true}]");
         Assert.Contains("- rules of User:ci", run.Lines);
     }

@@ -11,8 +11,7 @@ using Milena.Wire;
 namespace Milena.Operations.Tests.Cli;
 
 /// <summary>
-/// Two nodes that ask every client for a login. Clients within the process are anonymous, and as super users prepare
-/// tests.
+/// Two nodes that require authentication. In-process clients are anonymous super users, which tests use for their setup.
 /// </summary>
 public sealed class ClosedCluster() : MilenaFixture(new TestBrokerOptions
 {
@@ -128,6 +127,8 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
             var manifest = Path.Combine(folder, "manifest.json");
             await cluster.Broker.WaitForMetadataAsync(Wait.Token());
             await RunAsSuperUserAsync("backup", folder, "--topics", "orders");
+
+            // Back up again as a user who may read the topic but not the group.
             await RunAsSuperUserAsync(["user", "set", "bob"], typed: "secret");
             AclOperation[] allowed = [AclOperation.Read, AclOperation.DescribeConfigs];
             (await admin.Admin.CreateAclsAsync(
@@ -176,7 +177,7 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
 
     private Task RunAsSuperUserAsync(params string[] arguments) => RunAsSuperUserAsync(arguments, typed: null);
 
-    /// <summary>Runs a command as the first user.</summary>
+    /// <summary>Runs a command as the super user "broker", and waits for its changes to reach both nodes.</summary>
     private async Task RunAsSuperUserAsync(string[] arguments, string? typed)
     {
         await File.WriteAllTextAsync(
