@@ -22,62 +22,62 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     [Fact]
     public async Task A_cluster_is_restored_in_another_with_all_that_it_had()
     {
-        var orders = await FillAsync();
-        await using var other = await MilenaTestBroker.StartAsync(Options);
+        var orderCount = await FillAsync();
+        await using var target = await MilenaTestBroker.StartAsync(Options);
         Assert.Equal(0, (await RunAsync("backup", _folder)).ExitCode);
-        // What comes later is added by the next run alone.
-        orders += 1;
+        // The second backup is incremental: it copies only the record added here.
+        orderCount += 1;
         await Client.SendAsync("orders", "late", "value", partition: 1, timestamp: Noon);
         await CommitAsync("done", 1, await GetEndOffsetAsync("orders", 1));
         var second = await RunAsync("backup", _folder, "--topics", "orders");
         Assert.Equal((0, $"Copied 1 new record of 1 topic to {_folder}.\n"), (second.ExitCode, second.Output));
         Assert.Contains("Set them again after restoring: alice.", second.Errors);
 
-        var restored = await Run.OfAsync(["restore", _folder, "--server", other.BootstrapServers]);
-        var all = orders + 2 + await GetEndOffsetAsync("_schemas", 0);
+        var restored = await Run.OfAsync(["restore", _folder, "--server", target.BootstrapServers]);
+        var totalRecords = orderCount + 2 + await GetEndOffsetAsync("_schemas", 0);
         Assert.Equal(
-            (0, $"Restored {all} records of 3 topics, and the offsets of 3 groups."),
+            (0, $"Restored {totalRecords} records of 3 topics, and the offsets of 3 groups."),
             (restored.ExitCode, restored.Output.Trim()));
 
-        Assert.Equal(await ReadAsync(Client, "orders", orders), await ReadAsync(other.Client, "orders", orders));
-        Assert.Equal(await ReadAsync(Client, "states", 2), await ReadAsync(other.Client, "states", 2));
+        Assert.Equal(await ReadAsync(Client, "orders", orderCount), await ReadAsync(target.Client, "orders", orderCount));
+        Assert.Equal(await ReadAsync(Client, "states", 2), await ReadAsync(target.Client, "states", 2));
         Assert.Equal(
-            orders,
-            (await other.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest)).Sum(end => end.Value.Offset));
+            orderCount,
+            (await target.Client.Admin.ListOffsetsAsync("orders", OffsetSpec.Latest)).Sum(end => end.Value.Offset));
         foreach (var (group, partition) in new[] { ("halfway", 0), ("done", 0), ("done", 1) })
         {
             Assert.Equal(
                 await DescribeNextRecordAsync(Client, group, partition),
-                await DescribeNextRecordAsync(other.Client, group, partition));
+                await DescribeNextRecordAsync(target.Client, group, partition));
         }
 
-        // Its first two records were deleted before.
+        // The share group was at offset 4. The first two records had been deleted, so restored offsets are 2 lower.
         Assert.Equal(
             2,
-            (await other.Client.Admin.ListShareOffsetsAsync(["sharers"]))["sharers"][new TopicPartition(
+            (await target.Client.Admin.ListShareOffsetsAsync(["sharers"]))["sharers"][new TopicPartition(
                 "orders", 0)].Offset);
         Assert.Equal(
             "50000",
-            (await other.Client.Admin.DescribeConfigsAsync(
+            (await target.Client.Admin.DescribeConfigsAsync(
                 ConfigResource.Group("halfway")))["consumer.session.timeout.ms"].Value);
         Assert.Equal(
             "2000000",
-            (await other.Client.Admin.DescribeConfigsAsync(ConfigResource.AllBrokers))["message.max.bytes"].Value);
-        var settings = await other.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("states"));
+            (await target.Client.Admin.DescribeConfigsAsync(ConfigResource.AllBrokers))["message.max.bytes"].Value);
+        var settings = await target.Client.Admin.DescribeConfigsAsync(ConfigResource.Topic("states"));
         Assert.Equal(
             ("compact", "LogAppendTime"), (settings["cleanup.policy"].Value, settings["message.timestamp.type"].Value));
         Assert.Equal(
             ConfigSource.Default,
-            (await other.Client.Admin.DescribeConfigsAsync(
+            (await target.Client.Admin.DescribeConfigsAsync(
                 ConfigResource.Topic("orders")))["message.timestamp.type"].Source);
-        Assert.Equal(await Client.Admin.DescribeAclsAsync(), await other.Client.Admin.DescribeAclsAsync());
+        Assert.Equal(await Client.Admin.DescribeAclsAsync(), await target.Client.Admin.DescribeAclsAsync());
         Assert.Equal(
-            1e6, (await other.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
+            1e6, (await target.Client.Admin.DescribeQuotasAsync())[new QuotaEntity("alice")]["producer_byte_rate"]);
         using var http = new HttpClient();
         Assert.Contains(
-            "\\\"string\\\"", await http.GetStringAsync($"{other.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
+            "\\\"string\\\"", await http.GetStringAsync($"{target.SchemaRegistryUrl}/subjects/orders-value/versions/1"));
 
-        var again = await Run.OfAsync(["restore", _folder, "--server", other.BootstrapServers]);
+        var again = await Run.OfAsync(["restore", _folder, "--server", target.BootstrapServers]);
         Assert.Equal(
             (ExitCodes.Failure,
                 "milena: These topics have records already: _schemas, orders, states. Nothing was changed.\n"),
@@ -104,7 +104,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             "00000000000000000000.1.log",
             Path.GetFileName(Assert.Single(Directory.GetFiles(Path.Combine(_folder, $"{topic}-0")))));
         Assert.Equal(0, (await RunAsync("restore", _folder, "--append", "--dry-run")).ExitCode);
-        // The other test copies all topics.
+        // Clean up, because another test of this class backs up every topic of the shared broker.
         await Client.Admin.DeleteTopicAsync(topic);
     }
 
@@ -125,7 +125,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic));
         Assert.Equal($"{long.MaxValue}", settings["message.timestamp.after.max.ms"].Value);
         Assert.Equal(ConfigSource.Default, settings["message.timestamp.before.max.ms"].Source);
-        // The other test copies all topics.
+        // Clean up, because another test of this class backs up every topic of the shared broker.
         await Client.Admin.DeleteTopicAsync(topic);
     }
 
@@ -154,7 +154,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             manifest, (await File.ReadAllTextAsync(manifest)).Replace("\"records\":1", "\"records\":2"));
         Assert.Equal(
             (ExitCodes.Failure, $"milena: {manifest} is damaged: its checksum is wrong.\n"), await TryRestoreAsync());
-        // The other test copies all topics.
+        // Clean up, because another test of this class backs up every topic of the shared broker.
         await Client.Admin.DeleteTopicAsync(topic);
     }
 
@@ -186,7 +186,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
             Assert.StartsWith($"The group '{group}' does not go on where it was", restored.Errors);
         }
 
-        // The other test copies all topics.
+        // Clean up, because another test of this class backs up every topic of the shared broker.
         (await Client.Admin.DeleteTopicsAsync([topic, other])).ThrowIfFailed();
     }
 
@@ -197,8 +197,8 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
     }
 
     /// <summary>
-    /// Topics with all that records and logs can have, three groups, a schema, settings, and a user with a rule and a
-    /// quota.
+    /// Creates topics with null keys, tombstones, headers, deleted records and transactions. Also creates three groups, a
+    /// schema, configs, and a user with an ACL and a quota.
     /// </summary>
     /// <returns>How many records can be read in the topic 'orders'.</returns>
     private async Task<int> FillAsync()
@@ -293,7 +293,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena)
         static string FormatHex(byte[]? bytes) => bytes is null ? "null" : Convert.ToHexString(bytes);
     }
 
-    /// <summary>What a group reads next, and the note that it has left.</summary>
+    /// <summary>Describes the record that the group would read next, and the metadata of its committed offset.</summary>
     private static async Task<string> DescribeNextRecordAsync(MilenaClient client, string group, int partition)
     {
         var place = new TopicPartition("orders", partition);

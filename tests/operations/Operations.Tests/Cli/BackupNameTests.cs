@@ -19,7 +19,7 @@ public sealed class BackupNameTests : IDisposable
         await source.Client.Admin.CreateTopicAsync("ORDERS", partitions: 1);
         await source.Client.SendAsync("ORDERS", "key", "first run");
 
-        // Without a conflict, it is the backup that earlier releases write and read.
+        // While no name is problematic, the backup keeps format 1, which earlier releases can read.
         await RunAsync("backup", source);
         Assert.Equal(["ORDERS-0"], Directory.GetDirectories(_folder).Select(Path.GetFileName));
         Assert.Equal(1, ReadFormat());

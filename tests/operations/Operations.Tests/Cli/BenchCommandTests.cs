@@ -2,7 +2,7 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>The lines that scripts read out of Kafka's own tools.</summary>
+/// <summary>The bench commands must print the formats of Kafka's performance tools, because scripts parse them.</summary>
 public sealed class BenchCommandTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Fact]
@@ -18,7 +18,7 @@ public sealed class BenchCommandTests(MilenaFixture milena) : CommandTest(milena
         Assert.Equal(
             "start.time, end.time, data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, fetch.MB.sec, fetch.nMsg.sec",
             consumed[0]);
-        // The first record finds the leaders, and is not measured.
+        // The topic has one extra record: the producer's unmeasured warm-up record, which discovers the leaders.
         Assert.Equal("501", consumed[1].Split(", ")[4]);
         var (average, percentiles) = ((await RunAsync("bench", "end-to-end", topic, "--records", "20")).Lines
             is [.., var one, var two])

@@ -17,7 +17,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
         : base(milena)
     {
         _server = server;
-        // Where Amazon's tools look for them too.
+        // The command reads its credentials from the standard AWS variables.
         Environment.SetEnvironmentVariable("AWS_ACCESS_KEY_ID", ObjectServer.Key);
         Environment.SetEnvironmentVariable("AWS_SECRET_ACCESS_KEY", ObjectServer.Key);
     }
@@ -30,7 +30,7 @@ public sealed class BucketBackupTests : CommandTest, IClassFixture<MilenaFixture
         var topic = NewName("large");
         var address = $"s3://{bucket.Name}/some/where";
         await Client.Admin.CreateTopicAsync(topic, partitions: 1);
-        // More than a part of an object, however well it is packed.
+        // Write enough incompressible data to need a multipart upload.
         var value = new byte[900_000];
         for (var i = 0; i < 7; i++)
         {

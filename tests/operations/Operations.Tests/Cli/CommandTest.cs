@@ -20,7 +20,7 @@ public abstract class CommandTest(MilenaFixture milena)
 
     /// <param name="typed">What the user types at prompts; null where there is no terminal.</param>
     /// <remarks>
-    /// Any node may get the next request, so all of them have applied what the command changed when the task completes.
+    /// Waits until every node has applied the command's changes, because the next request may go to any node.
     /// </remarks>
     protected async Task<Run> RunAsync(string[] arguments, string? typed = null)
     {
@@ -32,10 +32,10 @@ public abstract class CommandTest(MilenaFixture milena)
     protected Task<Run> RunAsync(params string[] arguments) => RunAsync(arguments, typed: null);
 }
 
-/// <summary>What a command has written, and how it has ended.</summary>
+/// <summary>The exit code, standard output and standard error of a command.</summary>
 public sealed record Run(int ExitCode, string Output, string Errors)
 {
-    /// <summary>What stands in the output and is no text.</summary>
+    /// <summary>The command's binary output.</summary>
     public byte[] Bytes { get; init; } = [];
 
     public IReadOnlyList<string> Lines => Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
@@ -56,7 +56,7 @@ public sealed record Run(int ExitCode, string Output, string Errors)
         };
     }
 
-    /// <summary>The output, where the command has succeeded.</summary>
+    /// <summary>Asserts that the command succeeded with nothing on standard error, and returns its output.</summary>
     public string Succeeded()
     {
         Assert.Equal((ExitCodes.Success, ""), (ExitCode, Errors));

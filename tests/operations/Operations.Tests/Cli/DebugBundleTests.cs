@@ -22,7 +22,7 @@ public sealed class DebugBundleTests(WholeNode node)
         var run = await node.RunAsync("debug", "bundle", _zip, "--metrics", node.Metrics, "--log", log);
         Assert.Equal(ExitCodes.Success, run.ExitCode);
         var parts = ReadBundle();
-        // The groups and topics of queries that other tests have dropped may go meanwhile.
+        // Only topic and group details may be missing: those of queries dropped by other tests can vanish at any time.
         Assert.All(parts["missing.txt"].Split('\n')[..^1], line => Assert.Matches("^(topic|group)s/details", line));
         Assert.Equal(
             "refused (secret)\nat jdbc:mysql://me:(secret)@db/a?password=(secret)&b=c\n", parts["logs/1-node.log"]);

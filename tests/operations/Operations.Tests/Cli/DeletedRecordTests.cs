@@ -8,7 +8,7 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>A reader that retention overtakes says which records it lacks.</summary>
+/// <summary>When records are deleted before a reader gets to them, the reader reports the missing offsets.</summary>
 [Trait("Set", "Full")]
 public sealed class DeletedRecordTests(MilenaFixture milena)
     : CommandTest(milena), IClassFixture<MilenaFixture>, IDisposable

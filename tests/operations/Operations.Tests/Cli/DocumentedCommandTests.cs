@@ -9,12 +9,11 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Cli;
 
 /// <summary>
-/// Messages, alerts, scripts and pages advise commands. Each of them, with its options, must be one that the program
-/// has.
+/// Checks that every <c>milena</c> command and option mentioned in messages, alerts, scripts and documentation exists.
 /// </summary>
 /// <remarks>
-/// A command ends at a quote, a sign of the shell, a sentence's punctuation or the line's end. Quote one that other
-/// words follow.
+/// A mentioned command is taken to end at a quote, a shell operator, sentence punctuation or the end of the line. If
+/// prose follows a command, put the command in quotes.
 /// </remarks>
 public sealed partial class DocumentedCommandTests
 {
@@ -84,7 +83,7 @@ public sealed partial class DocumentedCommandTests
         return mistakes;
     }
 
-    /// <param name="isWhole">False where the words may run on into a sentence.</param>
+    /// <param name="isWhole">Whether all words belong to the command. False if prose may follow it.</param>
     /// <returns>The first word that the program does not know; null if it knows all.</returns>
     private static async Task<string?> FindUnknownWordAsync(string[] words, bool isWhole)
     {
@@ -108,7 +107,7 @@ public sealed partial class DocumentedCommandTests
                 ?? parsed.UnmatchedTokens.FirstOrDefault(word => isWhole && char.IsAsciiLetterLower(word[0]));
         }
 
-        // Groups, and the commands that read their arguments by themselves, are judged by their help.
+        // Command groups, and commands that parse their own arguments, are checked against their help text.
         if (GroupUsage().Match(help) is { Success: true } group
             && words.ElementAtOrDefault(group.Groups["word"].Captures.Count) is [>= 'a' and <= 'z', ..] next
             && !Regex.IsMatch(help, $"(?m)^  {Regex.Escape(next)} "))
@@ -132,15 +131,15 @@ public sealed partial class DocumentedCommandTests
         return exitCode == 0 ? output.ToString() : null;
     }
 
-    // Not a folder of that name, nor the value of another program's option. A word with punctuation behind it is the
-    // last.
+    // Matches "milena" and its arguments, unless "milena" is a folder name or the value of another program's option.
+    // The match ends at the first word that is followed by punctuation.
     [GeneratedRegex("""
         (?<opening>[`'>]|^[ ]*)? (?<![\w.$=-]|(?<!milena|net\d+\.0)/|\s--?[a-zA-Z-]+[ ]) milena (?=[ ](--)?[a-z])
         ((?<![.,:]) [ ] (?<word>"[^"\n]*"|'[^'\n]*'|[^\s"'`|;\#&<>()\\]+))+
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.Multiline)]
     private static partial Regex Mention();
 
-    // The seam of two strings of C#, and a shell's backslash at the end of a line.
+    // Matches a line continuation: the " + " between two C# string literals, or a shell's trailing backslash.
     [GeneratedRegex("""
         "\s*\+\s*\$?"|(?<=[ ])\\\n\s*
         """)]

@@ -119,20 +119,20 @@ public sealed class KeyCommandTests(MilenaFixture milena) : CommandTest(milena),
     [InlineData("config set topic T milena.key.index=false")]
     public async Task Turning_the_index_off_needs_a_confirmation_where_it_is_final(string command)
     {
-        var final = await CreateIndexedTopicAsync();
-        var single = NewName("keys");
-        (await RunAsync("topic", "create", single, "--partitions", "1", "--set", "milena.key.index=true")).Succeeded();
-        (await RunAsync(For(single))).Succeeded();
+        var multiPartitionTopic = await CreateIndexedTopicAsync();
+        var singlePartitionTopic = NewName("keys");
+        (await RunAsync("topic", "create", singlePartitionTopic, "--partitions", "1", "--set", "milena.key.index=true")).Succeeded();
+        (await RunAsync(ArgumentsFor(singlePartitionTopic))).Succeeded();
 
         Assert.Contains(
-            "cannot get its key index back. Add --yes", (await RunAsync(For(final))).Errors, StringComparison.Ordinal);
-        (await RunAsync("key", "version", final, "a")).Succeeded();
-        (await RunAsync([.. For(final), "--yes"])).Succeeded();
-        var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(final));
+            "cannot get its key index back. Add --yes", (await RunAsync(ArgumentsFor(multiPartitionTopic))).Errors, StringComparison.Ordinal);
+        (await RunAsync("key", "version", multiPartitionTopic, "a")).Succeeded();
+        (await RunAsync([.. ArgumentsFor(multiPartitionTopic), "--yes"])).Succeeded();
+        var settings = await Client.Admin.DescribeConfigsAsync(ConfigResource.Topic(multiPartitionTopic));
         Assert.NotEqual("true", settings.GetValueOrDefault(KeyIndexes.Setting)?.Value);
-        (await RunAsync(For(final))).Succeeded();
+        (await RunAsync(ArgumentsFor(multiPartitionTopic))).Succeeded();
 
-        string[] For(string topic) => [.. command.Split(' ').Select(word => word == "T" ? topic : word)];
+        string[] ArgumentsFor(string topic) => [.. command.Split(' ').Select(word => word == "T" ? topic : word)];
     }
 
     private async Task<string> CreateIndexedTopicAsync()

@@ -26,27 +26,28 @@ public sealed class LiveBackupTests(MilenaFixture milena)
         await producer.SendAsync(topic, "slow"u8.ToArray(), [], partition: 0);
         await Client.SendAsync(topic, "done", "a group has committed what this was made from");
         var requests = 0;
-        var hasAskedAgain = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var backupIsWaiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var transport = new WatchedTransport
         {
             Asking = (_, request) =>
             {
+                // A second request for the last stable offset (read_committed) shows that the backup is polling.
                 if (request is ListOffsetsRequest { IsolationLevel: 1 } && Interlocked.Increment(ref requests) == 2)
                 {
-                    hasAskedAgain.SetResult();
+                    backupIsWaiting.SetResult();
                 }
             },
         };
         await using var client = MilenaClient.Connect(transport, Server);
         using var store = new FolderStore(_folder);
         var run = new ClusterBackup(client, store).RunAsync(name => name == topic, null);
-        await hasAskedAgain.Task.InTime();
+        await backupIsWaiting.Task.InTime();
         await transaction.CommitAsync();
         Assert.Equal(2, (await run).Records);
     }
 
     /// <param name="isReplaced">
-    /// Whether another topic gets its name at once: its records are not those that were to be copied.
+    /// Whether the topic is recreated immediately. The records of the new topic must not be copied.
     /// </param>
     [Theory]
     [InlineData(false)]
@@ -115,7 +116,7 @@ public sealed class LiveBackupTests(MilenaFixture milena)
         }
 
         Assert.Equal(0, (await Run.OfAsync(["backup", _folder, "--server", broker.BootstrapServers])).ExitCode);
-        // As in a new cluster.
+        // Reset the cluster to the state of a new one.
         (await admin.DeleteTopicsAsync(topics)).ThrowIfFailed();
         await admin.AlterConfigsAsync(ConfigResource.AllBrokers, [ConfigChange.Reset("log.retention.ms")]);
         Assert.Equal(0, (await Run.OfAsync(["restore", _folder, "--server", broker.BootstrapServers])).ExitCode);

@@ -25,8 +25,10 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             "--set", "switch.quiet.ms=1",
             "--set", $"ssl.key.password={Secret}", "--set", $"other.url=http://user:{Secret}@127.0.0.1",
         ];
-        var tried = await RunAsync([.. start, "--exclude-topics", @"tmp-*,old.*,a\d*", "--dry-run"]);
-        Assert.Contains("It takes orders, payments.", tried.Output, StringComparison.Ordinal);
+
+        // A dry run warns of likely mistakes and creates nothing.
+        var dryRun = await RunAsync([.. start, "--exclude-topics", @"tmp-*,old.*,a\d*", "--dry-run"]);
+        Assert.Contains("It takes orders, payments.", dryRun.Output, StringComparison.Ordinal);
         Assert.Equal(
             """
             milena: No topic of the source is taken by: paymnets
@@ -35,14 +37,16 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             milena: Without --groups no offsets are copied, so consumers that move lose their place.
 
             """,
-            tried.Errors);
+            dryRun.Errors);
         Assert.StartsWith(
             "There are no mirrors.", (await RunAsync("mirror", "list")).Succeeded(), StringComparison.Ordinal);
+
+        // Start with a misspelled group name, which the status must point out.
         var offsets = new Dictionary<TopicPartition, CommittedOffset> { [new("orders", 0)] = new(1) };
         (await source.Client.Admin.AlterGroupOffsetsAsync("billing", offsets)).ThrowIfFailed();
         Assert.Equal(ExitCodes.Success, (await RunAsync([.. start, "--groups", "biling"])).ExitCode);
         Assert.Matches(
-            "offsets are not copied: billing.", (await StatusWithAsync(MirrorEvents.Groups, "billing")).Output);
+            "offsets are not copied: billing.", (await WaitForStatusContainingAsync(MirrorEvents.Groups, "billing")).Output);
 
         var status = await Wait.UntilAsync(
             () => RunAsync("mirror", "status", "old", "--settings", "--partitions"),
@@ -58,6 +62,7 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         var stored = new ConfigResource(ConfigResourceType.Broker, "mirror:old");
         await Assert.ThrowsAsync<ClientException>(() => Client.Admin.DescribeConfigsAsync(stored));
 
+        // Paused topics can be drilled, but must be resumed before the cutover ("switch").
         (await RunAsync("mirror", "pause", "old", "orders,payments")).Succeeded();
         Assert.Equal(ExitCodes.Failure, (await RunAsync("mirror", "drill", "unknown")).ExitCode);
         Assert.Contains(
@@ -80,6 +85,7 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
             (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m", "--output", "json")).Succeeded());
         Assert.Equal("[1]", switched.RootElement.GetProperty("offsets").GetRawText());
 
+        // Fail back to the source, then cut over again.
         await Client.SendAsync("orders", "key", "for the source");
         Assert.Equal(
             "Would send the new records of orders to the source, and shut writers out here. Whether the source can take them is not checked.\n",
@@ -90,16 +96,17 @@ public sealed class MirrorCommandTests(MilenaFixture milena) : CommandTest(milen
         (await RunAsync("mirror", "back", "old", "--all", "--finish")).Succeeded();
         (await RunAsync("mirror", "switch", "old", "orders", "--wait", "3m")).Succeeded();
 
+        // Stopping needs --delete-topics and --yes here, and warns of a producer that still writes to the source.
         Assert.Equal(ExitCodes.Failure, (await RunAsync("mirror", "stop", "old")).ExitCode);
         Assert.Equal(ExitCodes.Usage, (await RunAsync("mirror", "stop", "old", "--delete-topics")).ExitCode);
         await source.Client.SendAsync("orders", "key", "from a writer that was forgotten");
-        Assert.Equal(ExitCodes.Failure, (await StatusWithAsync(RoundKinds.Back, "another writer")).ExitCode);
+        Assert.Equal(ExitCodes.Failure, (await WaitForStatusContainingAsync(RoundKinds.Back, "another writer")).ExitCode);
         var stopped = await RunAsync("mirror", "stop", "old", "--delete-topics", "--yes");
         Assert.Equal("Stopped the mirror 'old', and deleted payments.\n", stopped.Output);
         Assert.Contains("Its records do not come here", stopped.Errors, StringComparison.Ordinal);
         Assert.Equal(2, (await Client.SendAsync("orders", "key", "here")).Offset);
 
-        Task<Run> StatusWithAsync(string kind, string words) => Broker.WhenRoundsYieldAsync(
+        Task<Run> WaitForStatusContainingAsync(string kind, string words) => Broker.WhenRoundsYieldAsync(
             "old",
             kind,
             () => RunAsync("mirror", "status", "old"),

@@ -10,7 +10,10 @@ using Milena.Support.Nodes;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>Two nodes with Connect workers, of which one mirrors the other.</summary>
+/// <summary>
+/// Tests <c>mirror drill</c>, which reports what an immediate cutover would lose or repeat. Uses two single-node clusters
+/// with Connect workers, one of which mirrors the other.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class MirrorDrillCommandTests : IAsyncLifetime
 {
@@ -46,6 +49,7 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         Assert.Contains("What these sinks would lose or repeat is not known: out.", drill, StringComparison.Ordinal);
         Assert.DoesNotContain("Share groups", drill, StringComparison.Ordinal);
 
+        // Pause the topic, so that the source gets three records ahead of the mirror.
         (await RunAsync("pause", "lines")).Succeeded();
         await File.AppendAllLinesAsync(input, ["2", "3", "4"]);
         (await source.Admin.AlterShareOffsetsAsync(
@@ -58,22 +62,23 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
         Assert.Matches("(?m)^records known to be missing +3$", drill);
         Assert.DoesNotContain("What these sinks", drill, StringComparison.Ordinal);
         Assert.Contains("Share groups also get the records again", drill, StringComparison.Ordinal);
-        const string Release = "milena connect apply NAME --unset milena.mirror.token; milena connect resume NAME";
-        Assert.Contains(Release, drill, StringComparison.Ordinal);
+        const string ReleaseCommands = "milena connect apply NAME --unset milena.mirror.token; milena connect resume NAME";
+        Assert.Contains(ReleaseCommands, drill, StringComparison.Ordinal);
         Assert.DoesNotContain("RESUME", drill, StringComparison.Ordinal);
 
+        // Lose the source and force the cutover.
         await _source.StopAsync(1);
         var dryRun = await RunAsync("switch", "--all", "--now", "--dry-run");
         Assert.EndsWith("milena mirror drill first\n", dryRun.Succeeded(), StringComparison.Ordinal);
         Assert.Matches("(?m)^lines +0 +2 +3 +2 +4 ", dryRun.Output);
         var switched = await RunAsync("switch", "--all", "--now");
         Assert.Equal(ExitCodes.Success, switched.ExitCode);
-        Assert.Contains(Release, switched.Errors, StringComparison.Ordinal);
+        Assert.Contains(ReleaseCommands, switched.Errors, StringComparison.Ordinal);
         var status = (await RunAsync("status")).Output;
-        Assert.Contains(Release, status, StringComparison.Ordinal);
+        Assert.Contains(ReleaseCommands, status, StringComparison.Ordinal);
         Assert.DoesNotContain("stop it at the source", status, StringComparison.Ordinal);
-        var late = await RunAsync("drill");
-        Assert.Equal((ExitCodes.Failure, ""), (late.ExitCode, late.Output));
+        var drillAfterCutover = await RunAsync("drill");
+        Assert.Equal((ExitCodes.Failure, ""), (drillAfterCutover.ExitCode, drillAfterCutover.Output));
 
         (await RunAsync("pause")).Succeeded();
         (await RunAsync("pause", "lines")).Succeeded();
@@ -117,7 +122,7 @@ public sealed class MirrorDrillCommandTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Runs the drill after each round of the connectors' copier, until a line begins with each pattern.
+    /// Repeats the drill after each synchronization of the connectors, until every pattern matches the start of a line.
     /// </summary>
     private Task<string> WhenDrillShowsAsync(params string[] patterns) => Wait.WhenAsync(
         () => _own[1].Context.Get<MirrorsService>().WhenRoundCompletesAsync(Mirror, "connectors", skipPause: false),

@@ -17,8 +17,8 @@ public sealed class ResourceCommandTests(WholeNode node)
     private const string Password = "hunter2-of-the-shop";
 
     /// <summary>
-    /// The second version of the address is not compatible, and the order refers to it by a number that no new registry
-    /// gives it.
+    /// Schemas that are hard to replay: the second version of "address" is incompatible with the first, and "order"
+    /// refers to it as version 7, a number that an empty registry would not assign.
     /// </summary>
     private const string History = """
         schemas:
@@ -61,14 +61,14 @@ public sealed class ResourceCommandTests(WholeNode node)
         await ApplyGuideAsync(node);
         AssertSuccess(await node.RunAsync("apply", node.Write(History)));
         await using var empty = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
-        string[] there = ["--server", empty.BootstrapServers, "--registry", empty.SchemaRegistryUrl!];
+        string[] targetOptions = ["--server", empty.BootstrapServers, "--registry", empty.SchemaRegistryUrl!];
         string[] export = ["export", "--only", "cluster,topics,groups,quotas,schemas"];
         var text = AssertSuccess(await node.RunAsync(export)).Output;
         Assert.Contains("\"owner\":\"sales\"", text, StringComparison.Ordinal);
-        AssertSuccess(await Run.OfAsync(["apply", node.Write(text), "--yes", .. there]));
+        AssertSuccess(await Run.OfAsync(["apply", node.Write(text), "--yes", .. targetOptions]));
         Assert.Equal(
             RemoveVersionNumbers(text),
-            RemoveVersionNumbers(AssertSuccess(await Run.OfAsync([.. export, .. there])).Output));
+            RemoveVersionNumbers(AssertSuccess(await Run.OfAsync([.. export, .. targetOptions])).Output));
     }
 
     [Fact]
@@ -78,17 +78,17 @@ public sealed class ResourceCommandTests(WholeNode node)
         const string rules =
             $$$"""{"domainRules":[{"name":"a","type":"CEL","expr":"true","params":{"secret":"{{{Password}}}"}}]}""";
         await using var broker = await MilenaTestBroker.StartAsync(new TestBrokerOptions { SchemaRegistry = true });
-        string[] there = ["--server", broker.BootstrapServers, "--registry", broker.SchemaRegistryUrl!];
+        string[] targetOptions = ["--server", broker.BootstrapServers, "--registry", broker.SchemaRegistryUrl!];
         var file = node.Write($"schemas:\n  cards:\n    schema: '\"int\"'\n    rule-set: '{rules}'\n");
         Assert.DoesNotContain(
             Password,
-            AssertSuccess(await Run.OfAsync(["apply", file, "--yes", .. there])).Output,
+            AssertSuccess(await Run.OfAsync(["apply", file, "--yes", .. targetOptions])).Output,
             StringComparison.Ordinal);
 
-        var export = AssertSuccess(await Run.OfAsync(["export", "--only", "schemas", .. there])).Output;
+        var export = AssertSuccess(await Run.OfAsync(["export", "--only", "schemas", .. targetOptions])).Output;
         Assert.Contains($"rule-set: {{env: {variable}}}", export, StringComparison.Ordinal);
         Assert.DoesNotContain(Password, export, StringComparison.Ordinal);
-        string[] plan = ["plan", node.Write(export), .. there];
+        string[] plan = ["plan", node.Write(export), .. targetOptions];
         Assert.Contains(
             $"the variable {variable} does not exist", (await Run.OfAsync(plan)).Errors, StringComparison.Ordinal);
         Environment.SetEnvironmentVariable(variable, rules);
@@ -190,11 +190,11 @@ public sealed class ResourceCommandTests(WholeNode node)
                 "apply",
                 node.Write(
                     "topics: {spare: {}, kept: {settings: {retention.ms: -1, min.cleanable.dirty.ratio: 0.50}}}")));
-        var fewer = node.Write("topics: {kept: {settings: {min.cleanable.dirty.ratio: 0.5}}}");
-        Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", fewer, "--yes")).Output);
-        var shorter = await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
-        Assert.Equal((ExitCodes.Usage, ""), (shorter.ExitCode, shorter.Output));
-        var declined = await Run.OfAsync(["apply", fewer, "--prune", .. node.Options], typed: "n");
+        var reducedFile = node.Write("topics: {kept: {settings: {min.cleanable.dirty.ratio: 0.5}}}");
+        Assert.Equal("Nothing has to change.\n", AssertSuccess(await node.RunAsync("apply", reducedFile, "--yes")).Output);
+        var shorterRetentionRun = await node.RunAsync("apply", node.Write("topics: {kept: {settings: {retention.ms: 1000}}}"));
+        Assert.Equal((ExitCodes.Usage, ""), (shorterRetentionRun.ExitCode, shorterRetentionRun.Output));
+        var declined = await Run.OfAsync(["apply", reducedFile, "--prune", .. node.Options], typed: "n");
         Assert.Equal((ExitCodes.Failure, ""), (declined.ExitCode, declined.Output));
         Assert.Contains(
             "update topic kept: The change of retention.ms may delete records.",
@@ -211,12 +211,12 @@ public sealed class ResourceCommandTests(WholeNode node)
         AssertSuccess(
             await node.RunAsync(
                 "apply", node.Write($"{History}\nusers: {{root: {{password: {{file: secrets/archive}}}}}}")));
-        var none = node.Write(
+        var emptyFile = node.Write(
             "{topics: {}, groups: {}, users: {}, rules: [], quotas: [], schemas: {}, connectors: {}, sql: []}");
-        AssertSuccess(await node.RunAsync("apply", none, "--prune", "--yes"));
-        var left = AssertSuccess(
+        AssertSuccess(await node.RunAsync("apply", emptyFile, "--prune", "--yes"));
+        var remaining = AssertSuccess(
             await node.RunAsync("export", "--only", "topics,groups,users,rules,quotas,schemas,connectors,sql")).Output;
-        Assert.Matches(@"^users:\n  root:\n(    .*\n)+\z", left);
+        Assert.Matches(@"^users:\n  root:\n(    .*\n)+\z", remaining);
         Assert.Superset(new HashSet<string> { "_schemas", "connect-configs" }, (await ListTopicsAsync()).ToHashSet());
     }
 
@@ -323,7 +323,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         AssertSuccess(await node.RunAsync("apply", node.Write("schemas: {}"), "--prune", "--yes"));
     }
 
-    /// <remarks>Milena's workers always track topics, so a mock stands for Apache Kafka's.</remarks>
+    /// <remarks>Milena's workers always track topics, so a mock simulates an Apache Kafka worker.</remarks>
     /// <param name="active">The topics that the worker reports; null for <c>topic.tracking.enable=false</c>.</param>
     [Theory]
     [InlineData("topic=in", "topic=in", null, "topic.tracking.enable")]
@@ -429,7 +429,7 @@ public sealed class ResourceCommandTests(WholeNode node)
                 "plan", node.Write(AssertSuccess(await node.RunAsync("export", "--only", "sql")).Output), "--prune",
                 "--exit-code"));
 
-        // Beside the old query, the edited one would write each record twice.
+        // The edit needs --prune: if the old query kept running, records would be written twice.
         var edited = node.Write(text.Replace("n > 1", "n > 2", StringComparison.Ordinal));
         Assert.Equal(ExitCodes.Failure, (await node.RunAsync("apply", edited)).ExitCode);
         AssertSuccess(await node.RunAsync("apply", edited, "--prune", "--yes"));
@@ -467,6 +467,7 @@ public sealed class ResourceCommandTests(WholeNode node)
             StringComparison.Ordinal);
     }
 
+    /// <summary>Joins the YAML examples of docs/operate/resources.md into one file and applies it.</summary>
     /// <returns>The path of the file.</returns>
     internal static async Task<string> ApplyGuideAsync(WholeNode node)
     {
@@ -481,7 +482,7 @@ public sealed class ResourceCommandTests(WholeNode node)
         return file;
     }
 
-    /// <summary>The versions of a subject that another test has deleted do not begin with 1.</summary>
+    /// <summary>Removes version numbers, which do not start at 1 if another test has deleted the subject before.</summary>
     private static string RemoveVersionNumbers(string export) => Regex.Replace(export, @"version: \d+", "version");
 
     private static Run AssertSuccess(Run run)

@@ -164,11 +164,12 @@ public sealed class ResourceFileTests : IDisposable
             {
                 var read = Read(file.ReplaceLineEndings(random.GetItems(["\n", "\r\n", "\r"], 1)[0])).Sql!;
                 Assert.Equal(
-                    CodeOf(string.Join('\n', script)),
-                    CodeOf(string.Join('\n', read.Select(statement => statement.Statement))));
+                    StripCommentsAndWhitespace(string.Join('\n', script)),
+                    StripCommentsAndWhitespace(string.Join('\n', read.Select(statement => statement.Statement))));
             }
             catch (CommandException e)
             {
+                // Only styles that fold lines may be rejected, and only if a comment could swallow the next line.
                 Assert.True(
                     before[0] != '|' && e.Message.EndsWith("Write 'sql: |'.", StringComparison.Ordinal),
                     $"{e.Message}\n{file}");
@@ -179,7 +180,7 @@ public sealed class ResourceFileTests : IDisposable
 
         Assert.InRange(rejected, 100, 500);
 
-        static string CodeOf(string sql) => Regex.Replace(sql, @"-- .*|/\* g \*/|\s", "");
+        static string StripCommentsAndWhitespace(string sql) => Regex.Replace(sql, @"-- .*|/\* g \*/|\s", "");
     }
 
     [Fact]

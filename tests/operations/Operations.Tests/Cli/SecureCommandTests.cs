@@ -5,7 +5,7 @@ using Milena.Node;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary><c>milena secure</c>, without nodes that use what it writes.</summary>
+/// <summary>Checks the files that <c>milena secure</c> writes, without starting nodes.</summary>
 public sealed class SecureCommandTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-secure-").FullName;

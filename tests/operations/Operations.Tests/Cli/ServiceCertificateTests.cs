@@ -67,13 +67,14 @@ public sealed class ServiceCertificateTests : IDisposable
         var config = _certificates.Write("client.properties", $"ssl.truststore.location={store.Replace('\\', '/')}");
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
-        var server = RespondAsync(listener, null, 0);
+        var server = RespondAsync(listener, host: null, days: 0);
         (await Run.OfAsync(
             ["schema", "subjects", "--registry", $"https://{listener.LocalEndpoint}", "--config", config])).Succeeded();
         await server;
     }
 
-    /// <summary>Takes one connection, and lists one subject where the client goes on with it.</summary>
+    /// <summary>Accepts one TLS connection and, if the handshake succeeds, responds with a list of one subject.</summary>
+    /// <param name="days">Shifts the certificate's validity period by this many days.</param>
     private async Task RespondAsync(TcpListener listener, string? host, int days)
     {
         using var certificate = _certificates.IssueForTls("CN=registry", DateTimeOffset.UtcNow.AddDays(days - 1), host);

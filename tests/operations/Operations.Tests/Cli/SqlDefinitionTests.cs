@@ -2,7 +2,7 @@ using Milena.Operations.Resources;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>Export and pruning order statements by what they read.</summary>
+/// <summary>Export and pruning need the sources of each statement to sort statements by their dependencies.</summary>
 public sealed class SqlDefinitionTests
 {
     [Theory]

@@ -126,9 +126,10 @@ public sealed class StandaloneWorkerTests(MilenaFixture milena)
         return PathOf(name);
     }
 
-    /// <summary>With slashes, which need no escape in properties or JSON.</summary>
+    /// <summary>Returns the path with forward slashes, which need no escaping in properties or JSON.</summary>
     private string PathOf(string name) => Path.Combine(_folder.FullName, name).Replace('\\', '/');
 
+    /// <summary>Captures the worker's first line of output, which ends with its address.</summary>
     private sealed class FirstLine : StringWriter
     {
         public TaskCompletionSource<string> Written { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -9,7 +9,7 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Cli;
 
 /// <summary>
-/// A near miss of a command, an option or a value names the right one. Each line here ends before a server is needed.
+/// A mistyped command, option or value gets a "Did you mean" suggestion. These command lines fail before they need a server.
 /// </summary>
 public sealed partial class SuggestionTests
 {
@@ -73,7 +73,7 @@ public sealed partial class SuggestionTests
                     .ToList();
                 foreach (var typo in GenerateTypos(words[index], known))
                 {
-                    // A single word behind 'sql' is a host.
+                    // A single word after 'sql' would be taken as a host name, so add another argument.
                     string[] argument = words is ["sql", _] && index == 1 ? ["argument"] : [];
                     string[] typed = [.. words[..index], typo, .. words[(index + 1)..], .. argument];
                     Assert.Contains(
@@ -149,7 +149,8 @@ public sealed partial class SuggestionTests
     }
 
     /// <summary>
-    /// Leaves out those that are as near to another name, and those of two letters, which are near to anything.
+    /// Generates typos of a name, except those that also resemble another known name. Names of up to two letters get
+    /// none, because their typos resemble anything.
     /// </summary>
     private IEnumerable<string> GenerateTypos(string name, List<string> known) =>
         Enumerable.Range(0, name.Trim('-').Length > 2 ? Rounds : 0).Select(_ => Typos.Of(name, _random)).Where(typo =>

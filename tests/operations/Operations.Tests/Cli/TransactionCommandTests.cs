@@ -19,7 +19,7 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
         using (var wire = new WireClient("127.0.0.1", int.Parse(Server.Split(':')[1])))
         {
             wire.AwaitLeaders(topic);
-            // As old clients write, whose brokers do not look into the transaction (KIP-890).
+            // Use a Produce version from before KIP-890, so that the broker does not involve the coordinator.
             const short version = 11;
             var response = Assert.IsType<ProduceResponse>(wire.Ask(ApiKey.Produce, version, new ProduceRequest
             {
@@ -94,6 +94,7 @@ public sealed class TransactionCommandTests(TransactionCommandTests.TrustingBrok
             (idle.ExitCode, idle.Errors));
     }
 
+    /// <summary>A broker without transaction verification, so that a test can create a hanging transaction.</summary>
     public sealed class TrustingBroker()
         : MilenaFixture(
             new TestBrokerOptions

@@ -4,7 +4,7 @@ using Milena.Commands;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>What a user reads who has typed something wrong. No broker is needed for that.</summary>
+/// <summary>Tests the error messages for invalid command lines, without a broker.</summary>
 public sealed class UsageErrorTests
 {
     [Theory]
@@ -49,7 +49,7 @@ public sealed class UsageErrorTests
         Assert.EndsWith("Start a node with 'milena start', or name a broker with --server HOST:PORT.\n", run.Errors);
     }
 
-    /// <remarks>As a suspended node: its machine takes the connection, and nothing responds.</remarks>
+    /// <remarks>Simulates a suspended node: the operating system accepts the connection, but no response comes.</remarks>
     [Fact]
     public async Task A_broker_that_says_nothing_is_not_waited_for_long()
     {

@@ -3,6 +3,7 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Clusters;
 
+/// <summary>Tests the rates computed from successive surveys, which are snapshots of the cluster.</summary>
 public sealed class ClusterHistoryTests
 {
     private static readonly Guid Id = Guid.Parse("11111111-1111-1111-1111-111111111111");
@@ -28,6 +29,7 @@ public sealed class ClusterHistoryTests
         await AdvanceAndSurveyAsync(history, seconds: 0, written: 0);
         await AdvanceAndSurveyAsync(history, seconds: 20, written: 100);
         var survey = await AdvanceAndSurveyAsync(history, seconds: 5, written: 100);
+        // 200 records in 25 seconds, not 100 in 5.
         Assert.Equal(8, survey.RecordsPerSecond);
     }
 

@@ -18,6 +18,7 @@ public sealed class UsageTests
         Assert.Equal(20, history.Between(day, TimeSpan.Zero)!.RecordsInPerSecond, 6);
         Assert.Equal(10, history.Between(day, day * 0.55)!.RecordsInPerSecond, 6);
         Assert.Equal(30, history.Between(day * 0.45, TimeSpan.Zero)!.RecordsInPerSecond, 6);
+        // The last 60 intervals still have the full resolution of 5 seconds.
         Assert.Equal(300_000, history.Samples[^1].UptimeMs - history.Samples[^61].UptimeMs);
     }
 
@@ -56,7 +57,7 @@ public sealed class UsageTests
             step => step is { RecordsInPerSecond: > 0, BytesInPerSecond: > 0, MemoryBytes: > 0 });
     }
 
-    /// <summary>A broker that keeps one of its four cores busy.</summary>
+    /// <summary>Builds the history of a broker that keeps one of its four cores busy, sampled every 5 seconds.</summary>
     private static UsageHistory Record(TimeSpan uptime, Func<int, int> recordsPerSecond)
     {
         var history = new UsageHistory(Cores: 4, [new UsageSample(0, 0, 0, 0, 0, 0)]);

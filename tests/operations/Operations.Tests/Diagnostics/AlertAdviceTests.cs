@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>Raises alerts on a real node, does what they say, and sees them end.</summary>
+/// <summary>Raises alerts on a real node, follows their advice, and checks that the alerts clear.</summary>
 public sealed class AlertAdviceTests : IDisposable
 {
     private const string Slow = "Starts and breaks nodes: nightly.";
@@ -40,12 +40,14 @@ public sealed class AlertAdviceTests : IDisposable
         await client.SendAsync<string, string>("orders", "a", """{"v": "one"}""");
         await client.SendAsync<string, string>("orders", "a", """{"v": "two"}""");
 
+        // A group that lags and has no members.
         (await client.Admin.AlterGroupOffsetsAsync(
             "old app", new Dictionary<TopicPartition, long> { [new("orders", 0)] = 0 })).ThrowIfFailed();
         await _commands.SucceedAsync(
             $"{NodeCommands.In(await alerts.RaisedAsync<LateGroups>("If none will come back"))} --yes");
         await alerts.ClearedAsync();
 
+        // A sink that fails because its output folder is missing.
         await _commands.SucceedAsync(
             $"connect apply copy --set connector.class=FileStreamSink --set topics=orders --set 'file={PathOf("out/orders")}' "
                 + "--set key.converter=StringConverter --set value.converter=StringConverter");
@@ -54,6 +56,7 @@ public sealed class AlertAdviceTests : IDisposable
         await _commands.SucceedAsync(NodeCommands.In(connector));
         await alerts.ClearedAsync();
 
+        // A query that drops records because its column has the wrong type.
         await CreateQueryAsync("INT");
         var dropping =
             await alerts.RaisedAsync<DroppedRecords>("drop the stream with its queries and declare the types");
@@ -67,6 +70,7 @@ public sealed class AlertAdviceTests : IDisposable
             () => _commands.RunAsync("consume COPIED --from earliest"), run => run.Output.Contains("two"));
         await alerts.ClearedAsync();
 
+        // A query that fails because its input topic is deleted.
         await client.Admin.DeleteTopicAsync("orders");
         var query = await alerts.RaisedAsync<FailedQueries>("It tries again by itself");
         Assert.Contains(
@@ -125,6 +129,7 @@ public sealed class AlertAdviceTests : IDisposable
         await client.SendAsync<string, string>("orders", "a", "tiered");
         await Wait.UntilAsync(() => !File.Exists(Path.Combine(_node.Data, "orders-0", $"{0:D20}.log")));
 
+        // The remote store disappears and comes back.
         Directory.Move(PathOf("old"), PathOf("unmounted"));
         await client.SendAsync<string, string>("orders", "a", "waiting");
         await alerts.RaisedAsync<SilentTier>("Read in the brokers' logs");
@@ -132,6 +137,7 @@ public sealed class AlertAdviceTests : IDisposable
         Directory.Move(PathOf("unmounted"), PathOf("old"));
         await alerts.ClearedAsync();
 
+        // The node restarts with a different store, which leaves the tiered records behind in the old one.
         _node.Stop();
         var silent = await alerts.RaisedAsync<SilentCluster>("See which brokers do not respond");
         Assert.Contains(

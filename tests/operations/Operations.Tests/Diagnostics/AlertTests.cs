@@ -8,7 +8,10 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>What a node remembers from one look at its cluster to the next.</summary>
+/// <summary>
+/// Tests how alerts are tracked across health checks. The start or end of an alert is reported only after it has lasted
+/// for the hold time of 10 seconds.
+/// </summary>
 public sealed class AlertTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
@@ -45,7 +48,7 @@ public sealed class AlertTests
         Assert.Equal("SilentBrokers 2", Assert.Single(_tracker.Present).Id);
         Assert.Empty(GetUnreportedAt(9));
         Check(10, Away);
-        // The receiver does not take it: it is still there a second later.
+        // The alert is not marked as reported here, so it is offered again a second later.
         Assert.Single(GetUnreportedAt(10));
         AssertAndReportAlert(11, since: 0, until: null);
 

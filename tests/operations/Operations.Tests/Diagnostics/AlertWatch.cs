@@ -7,13 +7,13 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Diagnostics;
 
 /// <summary>
-/// Marks a test that raises the alerts of these checks and carries out their advice. <see cref="AlertWatch"/> holds it
-/// to that.
+/// Marks a test that raises the alerts of these checks and follows their advice. <see cref="AlertWatch"/> fails the test
+/// unless each listed alert was raised and cleared.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class FollowsAdviceAttribute(params Type[] checks) : Attribute
 {
-    /// <summary>By the names of the tests.</summary>
+    /// <summary>The checks that each test covers, keyed by test name.</summary>
     public static ILookup<string, Type> All => typeof(FollowsAdviceAttribute).Assembly.GetExportedTypes()
         .SelectMany(type => type.GetMethods())
         .Where(method => method.IsDefined(typeof(FactAttribute)))
@@ -26,11 +26,11 @@ internal sealed class FollowsAdviceAttribute(params Type[] checks) : Attribute
 }
 
 /// <summary>
-/// Follows the alerts of a real cluster by their ids, with the monitor that nodes use. It outlives their restarts.
+/// Watches the alerts of a real cluster with the same monitor that nodes use. It keeps running while nodes restart.
 /// </summary>
 internal sealed class AlertWatch : IAsyncDisposable
 {
-    /// <summary>Short, because a look that fails is repeated.</summary>
+    /// <summary>The timeout can be short, because a failed health check is retried.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(8);
 
     private readonly AlertTracker _tracker = new(TimeSpan.Zero, TimeProvider.System);

@@ -6,7 +6,7 @@ using Milena.Operations.Groups;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>Each check on facts that are bad, and on the nearest ones that are not.</summary>
+/// <summary>Runs each check on facts that must produce a finding, and on similar facts that must not.</summary>
 public sealed class CheckTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
@@ -26,6 +26,7 @@ public sealed class CheckTests
         Assert.Empty(released.Except(Checks.Health.Select(check => check.GetType().Name)));
     }
 
+    /// <summary>Covers the checks of partitions, brokers, the quorum, tiered storage and abandoned groups.</summary>
     [Fact]
     public void Health()
     {
@@ -75,6 +76,7 @@ public sealed class CheckTests
             Brokers(new(1, Versions: "a"), new(2), new(3, Versions: "a")));
     }
 
+    /// <summary>Covers the checks of connectors, queries, certificates and lagging groups.</summary>
     [Fact]
     public void Work()
     {
@@ -104,8 +106,8 @@ public sealed class CheckTests
             late with { Limits = new(5, null) });
         AssertFinding<LateGroups>(
             Danger.Warning, "beyond the end of t-0", Group(members: 1, read: 11), Group(members: 1, read: 10));
-        AssertFinding<LateGroups>(Danger.Warning, "has missed records of t-0", Beginning(at: 7), Beginning(at: 6));
-        Facts Beginning(long at) => late with { Starts = new Dictionary<TopicPartition, long> { [new("t", 0)] = at } };
+        AssertFinding<LateGroups>(Danger.Warning, "has missed records of t-0", WithLogStart(at: 7), WithLogStart(at: 6));
+        Facts WithLogStart(long at) => late with { Starts = new Dictionary<TopicPartition, long> { [new("t", 0)] = at } };
         AssertFinding<LateGroups>(
             Danger.Warning,
             "more than 15 minutes",
@@ -187,6 +189,7 @@ public sealed class CheckTests
     public void A_name_stays_one_word_in_a_remedy(string name, string word) =>
         Assert.EndsWith($"restart {word}", FailedConnectors.Of(new ConnectorFacts(name, Condition.Failed))!.Remedy);
 
+    /// <summary>Covers the checks for risky topic and broker settings.</summary>
     [Fact]
     public void Settings()
     {
@@ -212,6 +215,7 @@ public sealed class CheckTests
             Brokers(BrokerWithSettings(creates)));
     }
 
+    /// <summary>A listener is reported if other machines can reach it without authentication.</summary>
     [Theory]
     [InlineData("PLAINTEXT://0.0.0.0:9092", "", true)]
     [InlineData("PLAINTEXT://:9092", "", true)]
@@ -233,6 +237,7 @@ public sealed class CheckTests
             found.Select(finding => finding.Problem));
     }
 
+    /// <summary>Covers the checks of operating system limits, memory and disks.</summary>
     [Fact]
     public void Machines()
     {
@@ -278,17 +283,17 @@ public sealed class CheckTests
     [Fact]
     public void Damaged_records_are_named_with_their_partition_and_offsets()
     {
-        static Facts With(params DamageFacts[] damage) =>
+        static Facts WithDamage(params DamageFacts[] damage) =>
             Brokers(BrokerWithDirectories(new("/a")) with { Report = new NodeReport { Damage = damage } });
         var damage =
             new DamageFacts("orders-0", 5, 8, "a batch with a wrong CRC", IsLost: false, HasOtherReplicas: true);
         AssertFinding<DamagedRecords>(
-            Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", With(damage), With());
+            Danger.Warning, "cannot read the records of orders-0 at offsets 5 to 7", WithDamage(damage), WithDamage());
         AssertFinding<DamagedRecords>(
-            Danger.Serious, "orders-0 at offsets 5 to 7", With(damage with { HasOtherReplicas = false }), With());
+            Danger.Serious, "orders-0 at offsets 5 to 7", WithDamage(damage with { HasOtherReplicas = false }), WithDamage());
         AssertFinding<DamagedRecords>(
-            Danger.Serious, "has lost the records", With(damage with { IsLost = true }), With());
-        var facts = With(damage);
+            Danger.Serious, "has lost the records", WithDamage(damage with { IsLost = true }), WithDamage());
+        var facts = WithDamage(damage);
         var both = facts with { Brokers = [facts.Brokers[0], facts.Brokers[0] with { Id = 99 }] };
         Assert.Equal(
             [Danger.Serious, Danger.Serious], new DamagedRecords().Check(both).Select(finding => finding.Danger));

@@ -18,7 +18,7 @@ public sealed class ClusterHealthTests
     private static readonly BrokerFacts First = new(1) { Directories = [Disk], Report = Report };
     private static readonly BrokerFacts Silent = new(1) { IsSilent = true };
 
-    /// <summary>The states are those of broker 1, its directory, broker 2 and the topic.</summary>
+    /// <summary>Each fault with the expected states of broker 1, its directory, broker 2 and the topic.</summary>
     private static readonly (Facts Facts, string States)[] Faults =
     [
         (CreateFacts(First) with { QuorumLeader = -1 }, "no quorum; ok; no quorum; unknown"),

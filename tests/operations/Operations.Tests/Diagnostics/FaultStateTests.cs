@@ -37,6 +37,7 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         await client.Admin.CreateTopicAsync("orders", 3, 3);
         await views.UntilPrintedAsync("topic list", "orders .* ok");
 
+        // Kill two of the three nodes, so that the quorum is lost.
         second.Kill();
         third.Kill();
         await Wait.UntilAsync(
@@ -54,6 +55,7 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         await views.ShowRecoveryAsync(fault);
         await client.SendAsync<string, string>("orders", "a", "taken again");
 
+        // Kill the node that has the only replica of a query's input, then remove it as the alert advises.
         await StartQueriesAsync(client, new Uri($"http://{sql}"));
         third.Kill();
         await views.UntilPrintedAsync("topic list single", "1 without leader");

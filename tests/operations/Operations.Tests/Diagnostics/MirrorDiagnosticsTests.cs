@@ -10,7 +10,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Diagnostics;
 
-/// <summary>The findings and the flow for what brokers report of a mirror.</summary>
+/// <summary>Tests the health findings and the flow diagram that are derived from a mirror's status.</summary>
 public sealed class MirrorDiagnosticsTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
@@ -95,7 +95,7 @@ public sealed class MirrorDiagnosticsTests
     [Fact]
     public void A_group_that_still_reads_at_the_source_is_neither_late_nor_abandoned()
     {
-        Facts With(MirrorState state, int members) =>
+        Facts CreateFactsWithGroup(MirrorState state, int members) =>
             CreateFacts(Mirror([Topic("a", InStep) with { State = state }])) with
             {
                 At = Start.AddHours(1),
@@ -104,9 +104,9 @@ public sealed class MirrorDiagnosticsTests
                     new(members, new GroupLag("g", [new PartitionLag(new TopicPartition("a", 0), 1, 10, Start)])),
                 ],
             };
-        Assert.Empty(Checks.Check(With(MirrorState.Following, members: 0)));
-        Assert.Single(Checks.Check(With(MirrorState.Following, members: 1)));
-        Assert.Single(Checks.Check(With(MirrorState.Switched, members: 0)));
+        Assert.Empty(Checks.Check(CreateFactsWithGroup(MirrorState.Following, members: 0)));
+        Assert.Single(Checks.Check(CreateFactsWithGroup(MirrorState.Following, members: 1)));
+        Assert.Single(Checks.Check(CreateFactsWithGroup(MirrorState.Switched, members: 0)));
     }
 
     [Fact]

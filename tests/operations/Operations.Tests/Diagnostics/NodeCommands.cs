@@ -14,10 +14,10 @@ internal sealed class NodeCommands(NodeProcess node)
     private const string ConnectListen = "MILENA_CONNECT_LISTEN";
     private const string SqlListen = "MILENA_SQL_LISTEN";
 
-    /// <summary>The command with which an alert's advice ends.</summary>
+    /// <summary>Returns the command at the end of a finding's advice, without the program name.</summary>
     public static string In(Finding finding) => finding.Remedy.Split(": milena ")[1];
 
-    /// <summary>Has the node run Connect and SQL from its next start on.</summary>
+    /// <summary>Enables Connect and SQL on the node, effective from its next start.</summary>
     public void AddServices()
     {
         node.Variables[ConnectListen] = $"127.0.0.1:{FreePorts.One()}";
@@ -26,6 +26,7 @@ internal sealed class NodeCommands(NodeProcess node)
 
     public async Task<Run> RunAsync(string line)
     {
+        // Split as a shell does: an argument is single-quoted, double-quoted, or free of white space.
         var words = Regex.Matches(line, """'(?<word>[^']*)'|"(?<word>[^"]*)"|(?<word>\S+)""")
             .Select(match => match.Groups["word"].Value)
             .ToList();
@@ -42,7 +43,7 @@ internal sealed class NodeCommands(NodeProcess node)
         return new Run(exitCode, output.ToString(), errors.ToString());
     }
 
-    /// <returns>The output.</returns>
+    /// <summary>Runs a command, asserts that it succeeds, and returns its output.</summary>
     public async Task<string> SucceedAsync(string line)
     {
         var run = await RunAsync(line);

@@ -8,22 +8,22 @@ using Milena.WebConsole;
 namespace Milena.Operations.Tests.Diagnostics;
 
 /// <summary>
-/// A new command, page or probe fails here until a test of faults reads it, or it is listed as one without a state.
+/// Ensures that every command, page and probe is either checked by a fault test or listed here as showing no health state.
 /// </summary>
 public sealed class StateViewTests
 {
     [Fact]
     public void Every_command_is_read_during_faults_or_shows_no_state()
     {
-        string[] otherSubjects =
+        string[] exemptCommandGroups =
         [
             "acl", "apply", "backup", "bench", "completion", "config", "consume", "demo", "export", "key", "log",
             "manual",
             "plan", "produce", "quota", "restore", "role", "schema", "secure", "start", "transaction", "user",
             "version",
         ];
-        // The bundle is made of other commands, and only the quorum's leader describes the quorum.
-        string[] others =
+        // "debug bundle" only combines other commands, and "cluster quorum" can be answered only by the quorum's leader.
+        string[] exemptCommands =
         [
             "debug bundle", "cluster quorum", "cluster features", "cluster forget", "cluster upgrade",
             "partition cancel", "partition elect",
@@ -41,17 +41,17 @@ public sealed class StateViewTests
         var all = new CommandList(NodeModules.All, "").Tree.Helps.Select(command => command.Name);
         var read = StateViews.Commands.Select(view => view.Name)
             .Concat(WorkStateTests.Commands.Select(view => view.Name));
-        AssertCovered(all.Where(name => !otherSubjects.Contains(name.Split(' ')[0])), read, others);
+        AssertCovered(all.Where(name => !exemptCommandGroups.Contains(name.Split(' ')[0])), read, exemptCommands);
     }
 
     [Fact]
     public void Every_page_is_read_during_faults_or_shows_no_state()
     {
-        string[] otherSubjects = ["access", "schema", "schemas"];
+        string[] exemptSections = ["access", "schema", "schemas"];
         var all = typeof(ClusterClients).Assembly.GetTypes()
             .SelectMany(type => type.GetCustomAttributes<RouteAttribute>());
         AssertCovered(
-            all.Select(route => route.Template).Where(route => !otherSubjects.Contains(route.Split('/')[1])),
+            all.Select(route => route.Template).Where(route => !exemptSections.Contains(route.Split('/')[1])),
             StateViews.Pages.Select(view => view.Route).Concat(WorkStateTests.Pages.Select(view => view.Route)),
             ["/connector/dead-letters", "/connector/edit", "/connector/plugins", "/not-found", "/{*Path:nonfile}"]);
     }
@@ -63,6 +63,6 @@ public sealed class StateViewTests
             StateViews.Probes,
             ["/health/live", "/health/startup", "/health/safe-to-restart", "/decommission", "/drain"]);
 
-    private static void AssertCovered(IEnumerable<string> all, IEnumerable<string> read, string[] others) =>
-        Assert.Equal(all.Order(StringComparer.Ordinal), read.Union(others).Order(StringComparer.Ordinal));
+    private static void AssertCovered(IEnumerable<string> all, IEnumerable<string> covered, string[] exempt) =>
+        Assert.Equal(all.Order(StringComparer.Ordinal), covered.Union(exempt).Order(StringComparer.Ordinal));
 }

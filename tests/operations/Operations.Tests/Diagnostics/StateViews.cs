@@ -22,7 +22,7 @@ internal enum Scope
 /// <summary>
 /// Reads every command, page and probe that shows the state of the cluster, of broker 1 or of the topic <c>orders</c>.
 /// </summary>
-/// <remarks><see cref="StateViewTests"/> compares these lists with all that the program has.</remarks>
+/// <remarks><see cref="StateViewTests"/> checks that these lists are complete.</remarks>
 internal sealed partial class StateViews : IDisposable
 {
     public static readonly (string Name, string Arguments, Scope Scope)[] Commands =
@@ -55,7 +55,7 @@ internal sealed partial class StateViews : IDisposable
     private readonly ConsoleFixture _browser;
     private readonly NodeProcess _node;
 
-    /// <param name="node">Broker 1, before its start.</param>
+    /// <param name="node">The process of broker 1. It must not have been started yet.</param>
     public StateViews(ConsoleFixture browser, NodeProcess node)
     {
         _browser = browser;
@@ -77,13 +77,13 @@ internal sealed partial class StateViews : IDisposable
         return await response.Content.ReadAsStringAsync();
     }
 
-    /// <summary>The doctor's line for an alert, with its advice.</summary>
+    /// <summary>Waits until <c>milena doctor</c> prints a matching alert, and returns that line with its advice.</summary>
     public async Task<string> AlertAsync(string pattern) =>
         (await UntilPrintedAsync("doctor", pattern)).Lines.First(line => Regex.IsMatch(line, pattern));
 
     /// <summary>
-    /// Waits until each view shows the pattern for its scope, and calls nothing healthy. Views of other scopes must be
-    /// healthy.
+    /// Waits until each view matches the pattern for its scope and reports nothing as healthy. Views whose scope has no
+    /// pattern must report a healthy state.
     /// </summary>
     public Task ShowAsync(Dictionary<Scope, string> fault, bool withPages = true) => WaitForAllViewsAsync(
         (scope, text) => fault.TryGetValue(scope, out var pattern)
@@ -92,8 +92,8 @@ internal sealed partial class StateViews : IDisposable
         withPages);
 
     /// <summary>
-    /// Waits until the cluster is healthy, and no view shows the fault. Pages take long to follow, and are read only
-    /// nightly.
+    /// Waits until the cluster is healthy and no view shows the fault. Console pages are slow to update, so they are
+    /// checked only in nightly runs.
     /// </summary>
     public async Task ShowRecoveryAsync(Dictionary<Scope, string> fault)
     {
@@ -105,6 +105,7 @@ internal sealed partial class StateViews : IDisposable
 
     public void Dispose() => _http.Dispose();
 
+    // Matches "ok", "healthy" (but not "healthy no") or "Nothing is wrong".
     [GeneratedRegex(@"(?<=\s)(ok|healthy(?! +no))\b|Nothing is wrong")]
     private static partial Regex Healthy();
 

@@ -8,7 +8,7 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Diagnostics;
 
 /// <summary>
-/// Takes nodes away, and reads every view of connectors, queries, groups and mirrors. Only node 1 runs Connect and SQL.
+/// Stops nodes and checks every view of connectors, queries, groups and mirrors. Only node 1 runs Connect and SQL.
 /// </summary>
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
@@ -65,26 +65,29 @@ public sealed class WorkStateTests(ConsoleFixture browser)
         await UntilAsync("connect status", "sink +running");
         await UntilAsync("mirror list", "in sync");
 
+        // Lose the only replica of the query's input, and then the quorum.
         third.Stop();
         await alerts.RaisedAsync<SilentBrokers>("Start it");
         await alerts.RaisedAsync<MissingReplicas>("Start the brokers that are away");
         await alerts.RaisedAsync<LeaderlessPartitions>("Start the brokers that hold their replicas");
-        await ShowAsync("retrying", SubjectKind.Query);
+        await WaitForStateInAllViewsAsync("retrying", SubjectKind.Query);
         second.Kill();
         await alerts.RaisedAsync<QuorumWithoutLeader>("Start nodes until a majority");
         await alerts.RaisedAsync<SilentCoordinators>("Start the brokers that are away");
-        await ShowAsync("unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group, SubjectKind.Mirror);
+        await WaitForStateInAllViewsAsync("unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group, SubjectKind.Mirror);
         await StartAsync(2, 3);
         await alerts.ClearedAsync();
         await UntilAsync("sql -e 'SHOW QUERIES;'", "RUNNING");
         await UntilAsync("connect status", "sink +running");
 
+        // Lose the group coordinator.
         await commands.SucceedAsync($"partition reassign {TopicNames.ConsumerOffsets} --brokers 2 --replicas 1");
         await UntilAsync("topic list --internal", $"{TopicNames.ConsumerOffsets} +1 +1 ");
         second.Stop();
-        await ShowAsync("unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group);
+        await WaitForStateInAllViewsAsync("unknown", SubjectKind.Connector, SubjectKind.Query, SubjectKind.Group);
         await StartAsync(2);
 
+        // Lose the node that runs Connect and SQL.
         first.Stop();
         await alerts.RaisedAsync<SilentServices>("Start the node that serves them");
         await StartAsync(1);
@@ -102,8 +105,9 @@ public sealed class WorkStateTests(ConsoleFixture browser)
                 run => $"{line}: {run}",
                 pattern);
 
-        async Task ShowAsync(string state, params SubjectKind[] kinds)
+        async Task WaitForStateInAllViewsAsync(string state, params SubjectKind[] kinds)
         {
+            // The text must contain the state, and must not describe anything as running or stable.
             var pattern = $@"(?s)\A(?!.*(RUNNING(?! +NOTICES)|Running\b|Stable)).*(?i:{state})";
             Task[] reads =
             [

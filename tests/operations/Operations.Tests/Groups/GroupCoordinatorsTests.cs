@@ -14,9 +14,9 @@ public sealed class GroupCoordinatorsTests
             "offsets", await coordinators.RequestAsync("billing", _ => Task.FromResult("offsets"), Wait.Token()));
         Assert.Equal("Unknown", coordinators.StateOf("Stable"));
 
-        var silence = new TaskCompletionSource<string>().Task;
+        var neverCompletes = new TaskCompletionSource<string>().Task;
         var error = await Assert.ThrowsAsync<ClientException>(
-            () => coordinators.RequestAsync<string>("billing", silence.WaitAsync, Wait.Token()));
+            () => coordinators.RequestAsync<string>("billing", neverCompletes.WaitAsync, Wait.Token()));
         Assert.Contains("unknown: the metadata quorum has no leader", error.Message, StringComparison.Ordinal);
     }
 }

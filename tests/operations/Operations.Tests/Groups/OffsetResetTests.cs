@@ -79,10 +79,10 @@ public sealed class OffsetResetTests(MilenaFixture milena) : IClassFixture<Milen
     [Fact]
     public void Offsets_out_of_the_log_become_its_ends()
     {
-        Assert.Equal(30, ResetTarget.To(99).ResolveOffset(20, 10, 30, null));
-        Assert.Equal(10, ResetTarget.To(0).ResolveOffset(20, 10, 30, null));
-        Assert.Equal(30, ResetTarget.At(Noon).ResolveOffset(20, 10, 30, result: null));
-        Assert.Equal(30, ResetTarget.Current.ResolveOffset(null, 10, 30, null));
+        Assert.Equal(30, ResetTarget.To(99).ResolveOffset(committed: 20, start: 10, end: 30, result: null));
+        Assert.Equal(10, ResetTarget.To(0).ResolveOffset(committed: 20, start: 10, end: 30, result: null));
+        Assert.Equal(30, ResetTarget.At(Noon).ResolveOffset(committed: 20, start: 10, end: 30, result: null));
+        Assert.Equal(30, ResetTarget.Current.ResolveOffset(committed: null, start: 10, end: 30, result: null));
     }
 
     private async Task AssertRejectedAsync(string reason, string group, ResetTarget target, params ResetScope[] scopes)

@@ -6,17 +6,20 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Back;
 
-/// <summary>Writes what applications write after a switch, replays it without a mirror, and compares logs.</summary>
+/// <summary>
+/// Helpers for failback tests. They write a backlog as applications would after a cutover, replay it to the source
+/// cluster without a running mirror, and compare the two logs.
+/// </summary>
 internal static class Backlogs
 {
     private const string Last = "last";
 
-    /// <summary>Batches of all codecs, between and within transactions that overlap, commit and abort.</summary>
+    /// <summary>Writes batches with every codec, mixed with overlapping transactions that commit and abort.</summary>
     public static async Task WriteMixedAsync(MilenaClient client, string topic, int rounds = 2)
     {
         var options = new ProducerOptions { Linger = TimeSpan.Zero, TransactionTimeout = TimeSpan.FromMinutes(10) };
-        await using var one = client.CreateProducer(options with { TransactionalId = $"{topic}-one" });
-        await using var two = client.CreateProducer(
+        await using var committingProducer = client.CreateProducer(options with { TransactionalId = $"{topic}-one" });
+        await using var abortingProducer = client.CreateProducer(
             options with { TransactionalId = $"{topic}-two", Compression = CompressionCodec.Zstd });
         for (var round = 0; round < rounds; round++)
         {
@@ -26,15 +29,15 @@ internal static class Backlogs
                 await SendAsync(plain, topic, $"{codec}", count: 3);
             }
 
-            await using var first = await one.BeginTransactionAsync();
-            await SendAsync(one, topic, "committed");
-            await using var second = await two.BeginTransactionAsync();
-            await SendAsync(two, topic, "aborted", count: 2);
+            await using var first = await committingProducer.BeginTransactionAsync();
+            await SendAsync(committingProducer, topic, "committed");
+            await using var second = await abortingProducer.BeginTransactionAsync();
+            await SendAsync(abortingProducer, topic, "aborted", count: 2);
             await SendAsync(client.Producer, topic, "between");
-            await SendAsync(one, topic, "committed");
-            await SendAsync(one, topic, "committed", count: 2);
+            await SendAsync(committingProducer, topic, "committed");
+            await SendAsync(committingProducer, topic, "committed", count: 2);
             await first.CommitAsync();
-            await SendAsync(two, topic, "aborted");
+            await SendAsync(abortingProducer, topic, "aborted");
             await second.AbortAsync();
         }
 
@@ -81,7 +84,7 @@ internal static class Backlogs
         }
     }
 
-    /// <summary>Waits for the markers that are on their way, and writes the record at which readers stop.</summary>
+    /// <summary>Waits until all transaction markers are written, then writes a final record at which readers stop.</summary>
     public static async Task EndAsync(MilenaClient client, string topic)
     {
         await Wait.UntilAsync(
@@ -124,10 +127,10 @@ internal static class Backlogs
         new(client, await client.Admin.DescribeTopicAsync(topic), partition: 0, lane: -1);
 
     /// <summary>
-    /// Replays partition 0 as one supervisor that knows nothing at its start, and goes on after errors as later rounds
-    /// do.
+    /// Replays partition 0 to the source as a newly started mirror supervisor would: without prior state, and retrying
+    /// after client errors.
     /// </summary>
-    /// <param name="until">Where the supervisor stops, also within transactions; by default at the end.</param>
+    /// <param name="until">The offset at which to stop, even inside a transaction. Defaults to the end of the log.</param>
     public static async Task ReplayAsync(
         MilenaClient own,
         MilenaClient source,
@@ -141,7 +144,7 @@ internal static class Backlogs
         var end = until ?? await EndOfAsync(own, topic);
         var start = (await own.Admin.ListOffsetsAsync(topic, OffsetSpec.Earliest))[0].Offset!.Value;
         var stableEnd = await EndOfAsync(own, topic, stable: true);
-        ClientException? last = null;
+        ClientException? lastError = null;
         await Wait.UntilAsync(
             async () =>
             {
@@ -157,12 +160,12 @@ internal static class Backlogs
                 }
                 catch (ClientException e)
                 {
-                    last = e;
+                    lastError = e;
                 }
 
                 return (until is null ? tail.Settled : tail.Next) == end;
             },
-            () => $"The replay is at {tail.Next} of {end}. {last}");
+            () => $"The replay is at {tail.Next} of {end}. {lastError}");
     }
 
     public static async Task<List<string>> ReadAsync(MilenaClient client, string topic, long end, bool committed)

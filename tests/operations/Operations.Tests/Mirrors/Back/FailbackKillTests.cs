@@ -14,28 +14,29 @@ public sealed class FailbackKillTests
     {
         Skip.IfNot(TestProfile.IsNightly, "Restarts brokers many times: nightly.");
         await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = [Name] });
-        await using var own = await MilenaTestBroker.StartAsync();
-        await own.Client.Admin.StartMirrorAsync(
+        await using var target = await MilenaTestBroker.StartAsync();
+        await target.Client.Admin.StartMirrorAsync(
             Name, TwoClusters.SettingsOf(source, Name, ("max.bytes.per.second", "16384")));
-        await own.WhenStoredAsync(Name, status => status.Topics.Count == 1);
-        await own.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, Wait.Timeout);
-        await Backlogs.WriteMixedAsync(own.Client, Name, rounds: 100);
-        var end = await Backlogs.EndOfAsync(own.Client, Name);
+        await target.WhenStoredAsync(Name, status => status.Topics.Count == 1);
+        await target.Client.Admin.SwitchMirrorAsync(Name, [Name], now: false, Wait.Timeout);
+        await Backlogs.WriteMixedAsync(target.Client, Name, rounds: 100);
+        var end = await Backlogs.EndOfAsync(target.Client, Name);
 
-        await own.Client.Admin.ReturnMirrorTopicsAsync(Name, [Name], finish: true);
+        await target.Client.Admin.ReturnMirrorTopicsAsync(Name, [Name], finish: true);
         for (var kill = 1; kill <= 8; kill++)
         {
+            // Kill after each further tenth of the backlog, while a transaction is open unless the replay is done.
             var from = end * kill / 10;
             await source.WhenLeaderHasAsync(
                 Name,
                 leader => leader.HighWatermark >= from
                     && (leader.HighWatermark == end || leader.LastStableOffset < leader.HighWatermark));
-            var victim = kill % 2 == 0 ? source : own;
+            var victim = kill % 2 == 0 ? source : target;
             await victim.KillAsync();
             await victim.RestartAsync();
         }
 
-        await own.Client.Admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout);
-        await Backlogs.AssertSameAsync(own.Client, source.Client, Name);
+        await target.Client.Admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout);
+        await Backlogs.AssertSameAsync(target.Client, source.Client, Name);
     }
 }
