@@ -8,6 +8,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors;
 
+/// <summary>Compaction on the source must not hide differences between the source's log and the mirror's copy.</summary>
 [Collection(TwoClusters.Name)]
 public sealed class CompactedDivergenceTests(TwoClusters clusters)
 {
@@ -21,18 +22,18 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     public async Task A_missed_tombstone_is_noticed_if_the_source_began_to_compact_during_a_pause()
     {
         const string Name = "hides-paused";
-        var there = await CreateAsync(Name, "delete");
-        there.Append(BuildKeyedBatch("a", "1"));
-        there.Append(BuildKeyedBatch("b", "1"));
+        var sourceLog = await CreateAsync(Name, "delete");
+        sourceLog.Append(BuildKeyedBatch("a", "1"));
+        sourceLog.Append(BuildKeyedBatch("b", "1"));
         await clusters.StartAsync(Name, Name);
         await clusters.WhenCaughtUpAsync(Name);
         await clusters.PauseAsync(Name);
 
-        there.Append(BuildKeyedBatch("a", null));
+        sourceLog.Append(BuildKeyedBatch("a", null));
         await Source.Admin.AlterConfigsAsync(
             ConfigResource.Topic(Name),
             [ConfigChange.Set("cleanup.policy", "compact"), ConfigChange.Set("delete.retention.ms", "0")]);
-        WaitUntilCompactedAway(there, offset: 2);
+        WaitUntilCompactedAway(sourceLog, offset: 2);
         await Own.ResumeMirrorAsync(Name);
 
         await clusters.WhenStoppedAsync(Name, "lacks keys that have a value here");
@@ -56,7 +57,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     public async Task A_transaction_that_a_forced_switch_aborted_and_the_source_committed_closes_failback()
     {
         const string Name = "hides-forced";
-        var there = await CreateAsync(Name, "compact");
+        var sourceLog = await CreateAsync(Name, "compact");
         await using var producer = Source.CreateProducer(
             new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var open = await producer.BeginTransactionAsync();
@@ -65,10 +66,10 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         await clusters.WhenCaughtUpAsync(Name);
         await Own.SwitchMirrorAsync(Name, [Name], now: true, Wait.Timeout);
 
-        there.Append(BuildKeyedBatch("z", "1"));
+        sourceLog.Append(BuildKeyedBatch("z", "1"));
         await open.CommitAsync();
-        there.Append(BuildKeyedBatch("z", "2"));
-        WaitUntilCompactedAway(there, offset: 1);
+        sourceLog.Append(BuildKeyedBatch("z", "2"));
+        WaitUntilCompactedAway(sourceLog, offset: 1);
 
         Assert.Contains(
             "aborted a transaction at offset 1", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
@@ -78,16 +79,16 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     public async Task What_is_left_of_another_writers_batch_is_not_taken_for_ours()
     {
         const string Name = "hides-foreign";
-        var there = await CreateAsync(Name, "compact");
-        there.Append(BuildKeyedBatch("a", "1"));
+        var sourceLog = await CreateAsync(Name, "compact");
+        sourceLog.Append(BuildKeyedBatch("a", "1"));
         await clusters.StartAsync(Name, Name);
         await clusters.SwitchAsync(Name, Name);
         new WireLog(clusters.Own.BootstrapServers, Name).Append(BuildKeyedBatch("only here", "1"));
 
-        // The last batch of an idempotent producer stays, without its records.
+        // Compaction keeps the header of an idempotent producer's last batch, even if it removes all its records.
         await Source.SendAsync(Name, "z", "1");
-        there.Append(BuildKeyedBatch("z", "2"));
-        WaitUntilCompactedAway(there, offset: 1);
+        sourceLog.Append(BuildKeyedBatch("z", "2"));
+        WaitUntilCompactedAway(sourceLog, offset: 1);
 
         Assert.Contains("another writer", await GetFailbackErrorAsync(Name), StringComparison.Ordinal);
     }
@@ -96,28 +97,28 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
     public async Task A_position_waits_for_the_record_by_which_compaction_has_replaced_its_result()
     {
         const string Name = "hides-result";
-        var there = await CreateAsync(Name, "compact");
+        var sourceLog = await CreateAsync(Name, "compact");
         var input = new TopicPartition($"{Name}-in", 0);
         await Source.Admin.CreateTopicAsync(input.Topic, 1);
         await Source.SendAsync(input.Topic, "apples", "1");
-        there.Append(BuildKeyedBatch("pears", "1"));
+        sourceLog.Append(BuildKeyedBatch("pears", "1"));
         await clusters.StartAsync(
             Name, $"{Name}.*", ("groups", Name), ("groups.writers", Name), ("max.bytes.per.second", "20000"));
         await clusters.WhenCaughtUpAsync(Name);
         await Own.PauseMirrorAsync(Name, [Name]);
-        there.Append(BuildKeyedBatch("apples", "1"));
+        sourceLog.Append(BuildKeyedBatch("apples", "1"));
         (await Source.Admin.AlterGroupOffsetsAsync(Name, new Dictionary<TopicPartition, long> { [input] = 1 }))
             .ThrowIfFailed();
         Assert.Equal(0, await OffsetAfterRoundAsync());
 
-        // At the mirror's rate, the replacement needs minutes.
+        // Add so much data that, at the mirror's rate limit, the newer "apples" record takes minutes to arrive.
         for (var filler = 0; filler < 40; filler++)
         {
-            there.Append(BuildKeyedBatch($"{filler}", new string('x', 100_000)));
+            sourceLog.Append(BuildKeyedBatch($"{filler}", new string('x', 100_000)));
         }
 
-        there.Append(BuildKeyedBatch("apples", "2"));
-        WaitUntilCompactedAway(there, offset: 1);
+        sourceLog.Append(BuildKeyedBatch("apples", "2"));
+        WaitUntilCompactedAway(sourceLog, offset: 1);
         await Own.ResumeMirrorAsync(Name, [Name]);
         await clusters.Own.WhenCopiedAsync(Name, end: 3);
 
@@ -147,45 +148,45 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         string policy, long offsetMeanwhile)
     {
         var name = $"successor-{policy}";
-        await using var own = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
-        var admin = own.Client.Admin;
-        var there = await CreateAsync(name, policy);
+        await using var target = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Nodes = 3 });
+        var admin = target.Client.Admin;
+        var sourceLog = await CreateAsync(name, policy);
         var input = new TopicPartition($"{name}-in", 0);
         await Source.Admin.CreateTopicAsync(input.Topic, 1);
         await Source.SendAsync(input.Topic, "apples", "1");
-        there.Append(BuildKeyedBatch("pears", "1"));
+        sourceLog.Append(BuildKeyedBatch("pears", "1"));
         var settings = TwoClusters.SettingsOf(clusters.Source, $"{name}.*", ("groups", name), ("groups.writers", name));
         settings["max.bytes.per.second"] = "20000";
         await admin.StartMirrorAsync(name, settings);
-        await own.WhenCopiedAsync(input.Topic, end: 1);
-        await own.WhenCopiedAsync(name, end: 1);
+        await target.WhenCopiedAsync(input.Topic, end: 1);
+        await target.WhenCopiedAsync(name, end: 1);
         await admin.PauseMirrorAsync(name, [name]);
         var successor = ((await admin.DescribeTopicsAsync([name]))[name].Partitions[0].Leader!.Value % 3) + 1;
         await admin.ReassignPartitionAsync(new TopicPartition(name, 0), [successor]);
-        await own.WhenLeaderHasAsync(name, leader => leader.Id.BrokerId == successor);
+        await target.WhenLeaderHasAsync(name, leader => leader.Id.BrokerId == successor);
 
-        there.Append(BuildKeyedBatch("apples", "1"));
+        sourceLog.Append(BuildKeyedBatch("apples", "1"));
         (await Source.Admin.AlterGroupOffsetsAsync(name, new Dictionary<TopicPartition, long> { [input] = 1 }))
             .ThrowIfFailed();
         await WhenOffsetIsAsync(0);
 
-        // The new leader copies no gap, but cannot know that its predecessor has copied none. At the mirror's rate, it
-        // needs minutes to catch up.
+        // The new leader sees no offsets removed by compaction, but cannot know whether the previous leader did. Add so
+        // much data that it needs minutes to catch up at the mirror's rate limit.
         for (var filler = 0; filler < 40; filler++)
         {
-            there.Append(BuildKeyedBatch($"{filler}", new string('x', 100_000)));
+            sourceLog.Append(BuildKeyedBatch($"{filler}", new string('x', 100_000)));
         }
 
         await admin.ResumeMirrorAsync(name, [name]);
-        await own.WhenCopiedAsync(name, end: 2);
-        await own.RunRoundAsync(name, MirrorEvents.Groups);
+        await target.WhenCopiedAsync(name, end: 2);
+        await target.RunRoundAsync(name, MirrorEvents.Groups);
         Assert.Equal(offsetMeanwhile, await ReadOffsetAsync());
 
         await admin.ChangeMirrorAsync(name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await WhenOffsetIsAsync(1);
 
         Task WhenOffsetIsAsync(long expected) =>
-            own.WhenRoundsYieldAsync(name, MirrorEvents.Groups, ReadOffsetAsync, offset => offset == expected);
+            target.WhenRoundsYieldAsync(name, MirrorEvents.Groups, ReadOffsetAsync, offset => offset == expected);
 
         async Task<long?> ReadOffsetAsync() =>
             (await admin.ListGroupOffsetsAsync(name)).TryGetValue(input, out var stored) ? stored.Offset : null;
@@ -202,7 +203,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         return new WireLog(clusters.Source.BootstrapServers, topic);
     }
 
-    /// <summary>Each batch is later than the one before, by more than a <c>segment.ms</c> of 1.</summary>
+    /// <summary>Timestamps increase by at least 2 ms, so with <c>segment.ms=1</c> each batch rolls a segment.</summary>
     private byte[] BuildKeyedBatch(string key, string? value)
     {
         using var builder = new RecordBatchBuilder();
@@ -221,7 +222,7 @@ public sealed class CompactedDivergenceTests(TwoClusters clusters)
         },
         () => $"the source has removed the record at offset {offset}");
 
-    /// <summary>Asks for the topic to be handed back, and ends its mirror after the rejection.</summary>
+    /// <summary>Asserts that failback is rejected, stops the mirror, and returns the error message.</summary>
     private async Task<string> GetFailbackErrorAsync(string name)
     {
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(

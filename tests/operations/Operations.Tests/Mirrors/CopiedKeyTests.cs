@@ -8,7 +8,7 @@ using Milena.Support.Nodes;
 namespace Milena.Operations.Tests.Mirrors;
 
 /// <summary>
-/// Reads and versions by key, against a model, in the copy that a mirror or a restore makes of a topic.
+/// Checks that reads by key and key versions match a model after a topic is copied by a mirror or a restore.
 /// </summary>
 [Collection(TwoClusters.Name)]
 [Trait("Set", "Full")]

@@ -33,7 +33,7 @@ public sealed class CutoverTests(TwoClusters clusters)
             (await Own.Admin.DescribeMirrorsAsync("together"))[0].Topics,
             topic => Assert.Equal(MirrorState.Following, topic.State));
 
-        // No caller waits for this switch, and new settings give the mirror a new supervisor.
+        // Start the cutover without waiting for it, then change a setting, which restarts the mirror's supervisor.
         await Own.Admin.BeginMirrorSwitchAsync("together", topics, now: false, Wait.Timeout);
         await Own.Admin.ChangeMirrorAsync("together", new Dictionary<string, string?> { ["topics.exclude"] = "none" });
         await transaction.CommitAsync();
@@ -53,7 +53,7 @@ public sealed class CutoverTests(TwoClusters clusters)
         await Source.Admin.CreateTopicAsync("written", 1);
         await clusters.StartAsync("written", "written", ("switch.quiet.ms", "300"));
 
-        // The open transaction keeps the switch from succeeding if this writer is held up.
+        // Write inside an open transaction, so that the cutover cannot succeed even if this producer stalls.
         await using var producer = Source.CreateProducer(
             new ProducerOptions { TransactionalId = "written", TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var transaction = await producer.BeginTransactionAsync();
@@ -92,9 +92,9 @@ public sealed class CutoverTests(TwoClusters clusters)
     {
         var noon = new DateTimeOffset(DateTime.UtcNow.Date.AddHours(-12));
         await using var source = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["lost"] });
-        await using var own = await MilenaTestBroker.StartAsync(new TestBrokerOptions
+        await using var target = await MilenaTestBroker.StartAsync(new TestBrokerOptions
         {
-            // The supervisor needs no rules.
+            // Enable the authorizer to show that the mirror's supervisor works without ACLs.
             Settings = new Dictionary<string, string>
             {
                 ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -102,23 +102,23 @@ public sealed class CutoverTests(TwoClusters clusters)
             },
         });
         await source.Client.SendAsync("lost", "key", "value", timestamp: noon);
-        await own.Client.Admin.StartMirrorAsync("lost", TwoClusters.SettingsOf(source, "lost"));
-        await own.WhenCopiedAsync("lost", end: 1);
+        await target.Client.Admin.StartMirrorAsync("lost", TwoClusters.SettingsOf(source, "lost"));
+        await target.WhenCopiedAsync("lost", end: 1);
         await source.KillAsync();
-        await own.KillAsync();
-        await own.RestartAsync();
+        await target.KillAsync();
+        await target.RestartAsync();
 
-        var status = await own.UntilAsync(
+        var status = await target.UntilAsync(
             "lost", mirrorStatus => mirrorStatus.Topics is [{ Description.Partitions: [{ EndOffset: 1 }] }]);
         Assert.True(
             status is { Health: >= MirrorHealth.Unknown, Topics: [{ RecordsBehind: null, TimeBehind: null }] },
             status.Summary);
-        var gap = Assert.Single(await own.Client.Admin.FindMirrorGapsAsync(status.Description.Topics));
+        var gap = Assert.Single(await target.Client.Admin.FindMirrorGapsAsync(status.Description.Topics));
         Assert.Equal((1, null, noon), (gap.EndOffset, gap.Missing, gap.Since));
 
         var switched = Assert.Single(
-            await own.Client.Admin.SwitchMirrorAsync("lost", ["lost"], now: true, TimeSpan.Zero));
+            await target.Client.Admin.SwitchMirrorAsync("lost", ["lost"], now: true, TimeSpan.Zero));
         Assert.Contains($"after {noon.UtcDateTime:u} may be missing", switched.Note, StringComparison.Ordinal);
-        Assert.Equal(1, (await own.Client.SendAsync("lost", "key", "here")).Offset);
+        Assert.Equal(1, (await target.Client.SendAsync("lost", "key", "here")).Offset);
     }
 }

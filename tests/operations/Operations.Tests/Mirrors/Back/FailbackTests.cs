@@ -6,6 +6,10 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors.Back;
 
+/// <summary>
+/// Tests failback: after a cutover ("switch"), the records written to the target cluster are replayed to the source, and
+/// the topic then follows the source again.
+/// </summary>
 [Collection(TwoClusters.Name)]
 public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 {
@@ -42,7 +46,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
             await Backlogs.SendAsync(fresh.Producer, Name, "added", count: 3, partition: 1);
         }
 
-        // The finish waits for a transaction that is open.
+        // The failback cannot finish while a transaction is open.
         await using var producer = Own.CreateProducer(
             new() { TransactionalId = Name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var open = await producer.BeginTransactionAsync();
@@ -59,6 +63,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
         Assert.Equal(3, await Backlogs.EndOfAsync(Source, Name, partition: 1));
         await Assert.ThrowsAsync<ClientException>(async () => await Own.SendAsync(Name, "too", "late"));
 
+        // A second cutover and failback work too.
         await clusters.SwitchAsync(Name, Name);
         await Backlogs.EndAsync(Own, Name);
         await FinishAsync(Name);
@@ -185,7 +190,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
                     ConfigChange.Set(KeyIndexes.Setting, "true"),
                     ConfigChange.Set(KeyIndexes.ConditionalOnlySetting, isConditionalOnly),
                 ]);
-            // A replica gets its settings just after the metadata.
+            // The replica applies a setting shortly after the metadata has changed, so wait for it.
             var log = clusters.Source.RunningNodes().Single().Replicas.Find(new TopicPartition(Name, 0))!.Log;
             await Wait.UntilAsync(
                 () => log.Settings.KeyConditionalOnly == bool.Parse(isConditionalOnly),
@@ -226,7 +231,7 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
 
         await WaitForNoteAsync(Name, "The source is 12 behind");
 
-        // The new setting brings a new supervisor, which begins at the checkpoint.
+        // Changing a setting restarts the mirror's supervisor, which resumes from the checkpoint stored as "back.0".
         await clusters.Own.WhenStoredAsync(
             Name, status => status.Topics[0].Description.Marks.GetValueOrDefault("back.0") == "3");
         await Own.Admin.ChangeMirrorAsync(Name, new Dictionary<string, string?> { ["max.bytes.per.second"] = null });

@@ -7,7 +7,11 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Back;
 
-/// <summary>Replays between ordinary topics, with whatever cluster is the source.</summary>
+/// <summary>
+/// Failback replay scenarios, shared by the tests with Milena and with Kafka as the source. They use ordinary topics, and
+/// each replay plays the part of a mirror's supervisor.
+/// </summary>
+/// <param name="own">A client of the mirror's target cluster, whose records are replayed to the source.</param>
 internal sealed class Replays(MilenaClient own, string sourceServers)
 {
     public async Task OfMixedBatchesAsync(string topic, bool hasEpochs)
@@ -30,31 +34,32 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
-        var deaths = 0;
+        var crashCount = 0;
 
-        // A time-out that the source refuses would end every supervisor.
-        var asked = new HashSet<(string?, int)>();
-        await using var dying = ConnectCrashingClient((key, request) => key is ApiKey.Produce or ApiKey.EndTxn
-            || (request is InitProducerIdRequest init && asked.Add((init.TransactionalId, init.TransactionTimeoutMs))));
+        // Crash only once per distinct InitProducerId request. If the source rejects the transaction timeout, every new
+        // replay repeats that request, and would otherwise never get past it.
+        var seenInitRequests = new HashSet<(string?, int)>();
+        await using var crashingClient = ConnectCrashingClient((key, request) => key is ApiKey.Produce or ApiKey.EndTxn
+            || (request is InitProducerIdRequest init && seenInitRequests.Add((init.TransactionalId, init.TransactionTimeoutMs))));
         await Wait.UntilAsync(
             async () =>
             {
-                var error = await Record.ExceptionAsync(() => Backlogs.ReplayAsync(own, dying, topic));
+                var error = await Record.ExceptionAsync(() => Backlogs.ReplayAsync(own, crashingClient, topic));
                 switch (error)
                 {
                     case null:
                         return true;
                     case OperationCanceledException:
-                        deaths++;
+                        crashCount++;
                         return false;
                     default:
                         throw error;
                 }
             },
-            () => $"{deaths} supervisors have died.");
+            () => $"{crashCount} supervisors have died.");
 
         await Backlogs.AssertSameAsync(own, source, topic);
-        Assert.True(deaths >= 14, $"Only {deaths} supervisors have died.");
+        Assert.True(crashCount >= 14, $"Only {crashCount} supervisors have died.");
     }
 
     public async Task BySupervisorsThatOverlapAsync(string topic, int rounds)
@@ -73,34 +78,35 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
-        await using var dying = ConnectCrashingClient(
+        await using var crashingClient = ConnectCrashingClient(
             (_, request) => request is ProduceRequest { TransactionalId: not null });
-        var first = -1L;
+        var transactionStart = -1L;
         await Wait.UntilAsync(
             async () =>
             {
-                await Assert.ThrowsAsync<OperationCanceledException>(() => Backlogs.ReplayAsync(own, dying, topic));
-                first = await Backlogs.EndOfAsync(source, topic, stable: true);
-                return first < await Backlogs.EndOfAsync(source, topic);
+                await Assert.ThrowsAsync<OperationCanceledException>(() => Backlogs.ReplayAsync(own, crashingClient, topic));
+                transactionStart = await Backlogs.EndOfAsync(source, topic, stable: true);
+                return transactionStart < await Backlogs.EndOfAsync(source, topic);
             },
             () => "an open transaction");
 
-        // The same marker as after a time-out.
+        // Fencing the replay's producer writes the same abort marker as a transaction timeout would.
         (await source.Admin.FenceProducersAsync([$"milena-back-{topic}-0-c0"])).ThrowIfFailed();
         await Wait.UntilAsync(
-            async () => await Backlogs.EndOfAsync(source, topic, stable: true) > first, () => "the marker");
+            async () => await Backlogs.EndOfAsync(source, topic, stable: true) > transactionStart, () => "the marker");
         var end = await Backlogs.EndOfAsync(source, topic);
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Backlogs.ReplayAsync(own, source, topic));
 
         Assert.Contains(
-            $"the replayed transaction that begins at offset {first} (Abort)", error.Message, StringComparison.Ordinal);
-        Assert.Contains($"agree below offset {first};", error.Message, StringComparison.Ordinal);
+            $"the replayed transaction that begins at offset {transactionStart} (Abort)", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"agree below offset {transactionStart};", error.Message, StringComparison.Ordinal);
         Assert.Equal(end, await Backlogs.EndOfAsync(source, topic));
     }
 
     /// <summary>
-    /// Each new supervisor finds transactions open on the source whose records are gone here, as after compaction.
+    /// Deletes records on the target once they are replayed, as compaction might. Each new replay then finds open
+    /// transactions on the source whose records no longer exist on the target.
     /// </summary>
     public async Task OfALogThatLosesWhatHasFlowedBackAsync(string topic, int seed)
     {
@@ -127,6 +133,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     {
         await using var source = await CreateTopicsAndConnectAsync(topic);
         await Backlogs.WriteMixedAsync(own, topic, rounds: 1);
+
+        // The key "b" occurs three times, so compaction leaves 5 of this batch's 7 records.
         using var builder = new RecordBatchBuilder { Codec = CompressionCodec.Lz4 };
         foreach (var (index, key) in "abcbdbe".Index())
         {
@@ -137,16 +145,16 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         }
 
         var link = await Backlogs.LinkAsync(own, topic);
-        var thinned = await (await link.ProduceAsync([builder.Build()], null, hasEpochs, CancellationToken.None))[0];
+        var batchOffset = await (await link.ProduceAsync([builder.Build()], null, hasEpochs, CancellationToken.None))[0];
 
-        // Its timestamp closes the segment.
+        // A timestamp beyond segment.ms rolls the segment, so that it can be compacted.
         await own.Producer.SendAsync(topic, "end"u8.ToArray(), [1], timestamp: DateTimeOffset.UtcNow.AddMinutes(10));
         await own.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "cleanup.policy", "compact");
         StoredBatch? found = null;
         await Wait.UntilAsync(
             async () =>
             {
-                found = await link.FindBatchAtAsync(thinned, CancellationToken.None);
+                found = await link.FindBatchAtAsync(batchOffset, CancellationToken.None);
                 return found is { Header.RecordCount: 5 };
             },
             () => $"compaction of {found?.Header}");
@@ -170,15 +178,15 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     }
 
     /// <summary>
-    /// A client of the source whose supervisor is stopped before it gets the response to certain requests.
+    /// Connects a source client that simulates a crash: it throws instead of returning the response to selected requests.
     /// </summary>
-    private MilenaClient ConnectCrashingClient(Func<ApiKey, IRequestMessage, bool> diesAt)
+    private MilenaClient ConnectCrashingClient(Func<ApiKey, IRequestMessage, bool> shouldCrash)
     {
         return MilenaClient.Connect(new WatchedTransport { Responded = OnResponse }, sourceServers);
 
         Task OnResponse(ApiKey key, IRequestMessage request)
         {
-            if (diesAt(key, request))
+            if (shouldCrash(key, request))
             {
                 throw new OperationCanceledException();
             }

@@ -17,32 +17,32 @@ public sealed class RoundTripTests(TwoClusters clusters)
     {
         Skip.IfNot(TestProfile.IsNightly, "It starts three nodes, and restarts each.");
         var source = clusters.Source.Client;
-        await using var own = await MilenaTestBroker.StartAsync(
+        await using var target = await MilenaTestBroker.StartAsync(
             new() { Nodes = 3, Settings = new Dictionary<string, string> { ["default.replication.factor"] = "3" } });
-        var admin = own.Client.Admin;
+        var admin = target.Client.Admin;
         await source.Admin.CreateTopicAsync(Name, Partitions);
         await WriteAsync(source);
 
-        // One partition begins empty beyond offset 0, and one in the middle of its records.
+        // Partition 1 becomes empty with a non-zero start offset. Partition 2 loses only its first record.
         await source.Admin.DeleteRecordsAsync(
             new TopicPartition(Name, 1), before: await Backlogs.EndOfAsync(source, Name, partition: 1));
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Name, 2), before: 1);
         await admin.StartMirrorAsync(Name, TwoClusters.SettingsOf(clusters.Source, Name));
-        await own.UntilAsync(Name, status => status.Topics.Count == 1 && status.Health == MirrorHealth.InStep);
+        await target.UntilAsync(Name, status => status.Topics.Count == 1 && status.Health == MirrorHealth.InStep);
 
-        // The topic of the transaction coordinators can be created only while all brokers run.
+        // Force the creation of the transaction state topic now, because it needs all brokers to be running.
         (await admin.FenceProducersAsync([Name])).ThrowIfFailed();
         for (var node = 1; node <= 2; node++)
         {
-            await own.KillAsync(node);
+            await target.KillAsync(node);
             await admin.SwitchMirrorAsync(Name, [Name], now: node == 2, Wait.Timeout);
-            await WriteAsync(own.Client);
-            await own.RestartAsync(node);
+            await WriteAsync(target.Client);
+            await target.RestartAsync(node);
             await admin.ReturnMirrorTopicsAsync(Name, [Name]);
-            await own.KillAsync(3);
-            await WriteAsync(own.Client);
+            await target.KillAsync(3);
+            await WriteAsync(target.Client);
             await admin.HandBackMirrorTopicsAsync(Name, [Name], Wait.Timeout);
-            await own.RestartAsync(3);
+            await target.RestartAsync(3);
             await WriteAsync(source);
             await AssertSameAsync();
         }
@@ -50,13 +50,13 @@ public sealed class RoundTripTests(TwoClusters clusters)
         async Task AssertSameAsync()
         {
             var ends = await source.Admin.ListOffsetsAsync(Name, OffsetSpec.Latest);
-            await own.UntilAsync(Name, status => status.Description.Topics[0].Partitions
+            await target.UntilAsync(Name, status => status.Description.Topics[0].Partitions
                 .Count(
                     partition => partition.Error is null
                         && partition.EndOffset == ends[partition.Partition].Offset) == Partitions);
-            await Backlogs.AssertSameAsync(own.Client, source, Name);
+            await Backlogs.AssertSameAsync(target.Client, source, Name);
             await Wait.WhenAsync(
-                own.NextChangeAsync,
+                target.NextChangeAsync,
                 async () => (await admin.DescribeTopicAsync(Name)).Partitions.All(
                     partition => partition.InSyncReplicas.Count == 3));
         }

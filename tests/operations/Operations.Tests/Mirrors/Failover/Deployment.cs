@@ -3,14 +3,14 @@ using Milena.Operations.Tests.Mirrors.Failover.Sites;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>The clusters of one run, and which of them takes writes.</summary>
+/// <summary>The source and target clusters of one test run. <see cref="Active"/> is the one that accepts writes.</summary>
 internal sealed class Deployment
 {
     public const string Mirror = "first";
 
     private readonly string _run;
 
-    /// <param name="run">The prefix of its topics and groups.</param>
+    /// <param name="run">The prefix of this run's topics and groups.</param>
     public Deployment(Site source, string run)
     {
         _run = run;
@@ -27,7 +27,7 @@ internal sealed class Deployment
 
     public Site Active { get; set; }
 
-    /// <summary>The name in the clusters for a name in the plan.</summary>
+    /// <summary>Converts a name in the plan to the name used in the clusters, by adding the run's prefix.</summary>
     public string NameOf(string name) => $"{_run}-{name}";
 
     public async Task<List<TopicListing>> ListTopicsAsync(Site site) =>

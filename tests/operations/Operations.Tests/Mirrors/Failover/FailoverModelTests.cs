@@ -11,18 +11,18 @@ namespace Milena.Operations.Tests.Mirrors.Failover;
 /// Applications of every kind move between real clusters, and are checked against <see cref="Invariants"/>.
 /// </summary>
 /// <remarks>
-/// A seed repeats the steps, not the timing of the clusters. <c>SEED</c> chooses one seed or a range; <c>PLAN</c> gives
-/// the steps.
+/// A seed reproduces the steps, but not the timing. Set the environment variable <c>SEED</c> to run one seed or a range,
+/// or <c>PLAN</c> to run given steps.
 /// </remarks>
 [Trait("Set", "Full")]
 public sealed class FailoverModelTests(ITestOutputHelper output)
 {
     private const int NightlySeeds = 200;
 
-    /// <summary>A run mostly waits, above all for a source that is lost.</summary>
+    /// <summary>Runs can overlap because they spend most of their time waiting, especially for a lost source.</summary>
     private const int RunsAtOnce = 6;
 
-    /// <summary>The smallest plans of faults that were found.</summary>
+    /// <summary>Minimal regression plans. See <see cref="Plan"/> and <see cref="StepKind"/> for the syntax.</summary>
     private static readonly string[] KnownPlans =
     [
         "group: Write plain orders 4; Run group; Switch; Back; Write plain orders 6; Run group; Sync; Force",
@@ -90,11 +90,11 @@ public sealed class FailoverModelTests(ITestOutputHelper output)
             new ParallelOptions { MaxDegreeOfParallelism = RunsAtOnce },
             async (run, _) =>
             {
-                var found = await Scenario.RunAsync(run.Plan, kafkaPort);
-                output.WriteLine($"{run.Name} has {(found.Count == 0 ? "passed" : "failed")}.");
-                if (found.Count > 0)
+                var violations = await Scenario.RunAsync(run.Plan, kafkaPort);
+                output.WriteLine($"{run.Name} has {(violations.Count == 0 ? "passed" : "failed")}.");
+                if (violations.Count > 0)
                 {
-                    failures.Enqueue(string.Join('\n', [$"{run.Name} fails: PLAN='{run.Plan}'", .. found]));
+                    failures.Enqueue(string.Join('\n', [$"{run.Name} fails: PLAN='{run.Plan}'", .. violations]));
                 }
             });
         Assert.True(failures.IsEmpty, string.Join("\n\n", failures));

@@ -24,18 +24,18 @@ internal sealed class SentRecord(int id, TopicPartition partition, DateTimeOffse
 
     public string Key => $"key{id % Keys}";
 
-    /// <summary>Some are large, so that a fetch does not always hold everything.</summary>
+    /// <summary>Every 29th value is large, so that one fetch does not always return all records.</summary>
     public string Value =>
         $$"""{"id":{{id}},"part":{{partition.Partition}},"pad":"{{new string('.', id % 29 == 0 ? 200_000 : id % 50)}}"}""";
 
-    /// <summary>As it was acknowledged; -1 before.</summary>
+    /// <summary>The acknowledged offset, or -1 before the acknowledgement.</summary>
     public long Offset { get; set; } = -1;
 
     public bool IsTransactional { get; set; }
 
     public Outcome Outcome { get; set; }
 
-    /// <summary>Whether a forced switch has left it behind.</summary>
+    /// <summary>Whether the record was missing on the target after a forced cutover.</summary>
     public bool IsLost { get; set; }
 
     public bool IsPurged { get; set; }
@@ -44,7 +44,7 @@ internal sealed class SentRecord(int id, TopicPartition partition, DateTimeOffse
 }
 
 /// <summary>The model: all records that were sent, and the invariants that were found broken. No I/O.</summary>
-/// <param name="compactedTopic">The one topic whose cleaner runs.</param>
+/// <param name="compactedTopic">The name of the only compacted topic.</param>
 internal sealed class History(string compactedTopic)
 {
     private readonly Dictionary<int, SentRecord> _records = [];
@@ -88,7 +88,7 @@ internal sealed class History(string compactedTopic)
 
     public void Violate(string invariant, string details) => Violations.Enqueue($"{invariant}: {details}");
 
-    /// <summary>Notes a violation unless there are no <paramref name="offenders"/>.</summary>
+    /// <summary>Records a violation if there are any <paramref name="offenders"/>.</summary>
     public void ExpectNone<T>(IEnumerable<T> offenders, string invariant, string details)
     {
         if (offenders.ToList() is { Count: > 0 } found)
@@ -98,7 +98,8 @@ internal sealed class History(string compactedTopic)
     }
 
     /// <summary>
-    /// A later record counts even if it is lost: the source may have compacted before the mirror copied.
+    /// Whether compaction may have removed the record because a later one has the same key. This holds even if the later
+    /// record is lost, because the source may have compacted before the mirror copied either.
     /// </summary>
     private bool IsSuperseded(SentRecord record) => record.Partition.Topic == compactedTopic && Records.Any(later =>
         later.Id > record.Id

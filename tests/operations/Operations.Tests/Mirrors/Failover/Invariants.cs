@@ -6,7 +6,7 @@ using Milena.Operations.Tests.Mirrors.Failover.Sites;
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
 /// <summary>
-/// What has to hold, whatever the plan. Each method notes its violations in the history, under its own name. No I/O.
+/// The invariants that every plan must keep. Each method records violations in the history under its own name. No I/O.
 /// </summary>
 internal static class Invariants
 {
@@ -18,7 +18,7 @@ internal static class Invariants
         "not in the log");
 
     /// <summary>
-    /// No record is there twice, at another offset than was acknowledged, or of an aborted transaction.
+    /// Each visible record is committed and appears only at its acknowledged offset.
     /// </summary>
     public static void OnlyAcknowledgedRecordsAreVisible(this History history, IReadOnlyList<StoredRecord> log) =>
         history.ExpectNone(
@@ -33,10 +33,10 @@ internal static class Invariants
             "in the log");
 
     /// <summary>
-    /// Each lost record lies behind its partition's reported end, or within a transaction that was reported as open.
+    /// Each lost record is at or after its partition's reported end offset, or in a transaction reported as open.
     /// </summary>
     /// <param name="topics">
-    /// As the mirror described them before the forced switch. It cannot know of a partition that it never saw.
+    /// The mirror's description of its topics before the forced cutover. Partitions that it never saw are not checked.
     /// </param>
     public static void LossIsReported(
         this History history,
@@ -74,7 +74,7 @@ internal static class Invariants
         nameof(NoAbortedRecordIsProcessed),
         $"{application} has processed");
 
-    /// <summary>In a topic that takes writes, a group beyond the end would skip the next records.</summary>
+    /// <summary>No group offset exceeds the end of a writable topic, because the group would skip the next records.</summary>
     public static void PositionsLieWithinTheLog(
         this History history, string application, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions,
         IReadOnlyDictionary<TopicPartition, long> ends) => history.ExpectNone(
@@ -98,14 +98,14 @@ internal static class Invariants
         nameof(StateMatchesTheRecords),
         "the table counts");
 
-    /// <param name="records">Those of a transaction whose commit was acknowledged.</param>
+    /// <param name="records">The records of a transaction whose commit was acknowledged.</param>
     public static void CommittedTransactionsAreWhole(this History history, IEnumerable<SentRecord> records) =>
         history.ExpectNone(
             records.Where(record => record.IsLost),
             nameof(CommittedTransactionsAreWhole),
             "aborted by the switch, then committed");
 
-    /// <param name="given">Each id that any of the clusters has given out, with what it was given to.</param>
+    /// <param name="given">Every ID that any of the clusters has assigned, with its owner.</param>
     public static void IdsAreGivenOnce(this History history, string kind, IEnumerable<(long Id, string Owner)> given) =>
         history.ExpectNone(
             given.Distinct().GroupBy(entry => entry.Id, entry => entry.Owner).Where(owners => owners.Count() > 1)

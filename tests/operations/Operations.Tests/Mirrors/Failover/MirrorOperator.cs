@@ -9,7 +9,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>Gives the commands of one mirror, and waits for its copies. It knows no application.</summary>
+/// <summary>Sends admin commands to one mirror and waits for it to copy. It does not handle applications.</summary>
 internal sealed class MirrorOperator(Deployment deployment) : IDisposable
 {
     private const string Name = Deployment.Mirror;
@@ -49,6 +49,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
         return Admin.StartMirrorAsync(Name, settings);
     }
 
+    /// <summary>Lets the mirror copy only this many offsets beyond the current end of each partition.</summary>
     public async Task LagAsync(string topic, int offsets)
     {
         var ends = await deployment.Source.EndsAsync(topic);
@@ -64,7 +65,8 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
     }
 
     /// <summary>
-    /// Waits for the records that can flow, and then for two rounds: positions may wait a round for their records.
+    /// Waits until all reachable records are copied. Then runs the mirror's periodic synchronization twice, because it
+    /// may hold group offsets back for one round until their records have arrived.
     /// </summary>
     public async Task SyncAsync()
     {
@@ -124,7 +126,8 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
         [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
 
     /// <summary>
-    /// Records flow back up to the first open transaction. Offsets that compaction has emptied wait for the next batch.
+    /// Returns how far failback can replay now: up to the first open transaction. Trailing offsets that compaction has
+    /// emptied are replayed only with the next batch.
     /// </summary>
     private async Task<Dictionary<TopicPartition, long>> GetFailbackEndOffsetsAsync(string topic)
     {
@@ -148,7 +151,7 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
                 return true;
             }
 
-            // A partition that has stopped for good names this command.
+            // Fail early if a partition has stopped permanently. Its error then suggests "milena mirror resume".
             var errors = (await DescribeTopicsAsync()).Where(described => described.State == MirrorState.Following)
                 .SelectMany(described => described.Partitions).Select(partition => partition.Error);
             if (errors.FirstOrDefault(

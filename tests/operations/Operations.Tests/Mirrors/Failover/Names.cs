@@ -6,7 +6,7 @@ using Milena.Sql.Modules;
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
 /// <summary>
-/// The names that plans use. In a cluster, topics and groups have the prefix of their run before them.
+/// The names of topics, applications and producers in plans. In a cluster, each name has the test run's prefix.
 /// </summary>
 internal static class Names
 {
@@ -32,7 +32,7 @@ internal static class Names
     public static readonly string[] TransactionalProducers = ["transactional1", "transactional2"];
     public static readonly string[] Clients = [Group, StockGroup, RepartitionGroup, Share, Copier];
 
-    /// <summary>The applications that run within a node. They move with a switch, and do not go back.</summary>
+    /// <summary>The applications that run inside a node. They move at a cutover, and are never failed back.</summary>
     public static readonly string[] Services = [Filter, ExactFilter, Count, Sink, FileSource, Schemas];
 
     /// <summary>The service within which an application runs; null for a client.</summary>

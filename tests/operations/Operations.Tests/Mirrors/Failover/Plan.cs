@@ -3,44 +3,44 @@ using System.Globalization;
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
 /// <summary>
-/// The source is the cluster that a mirror follows, and the target the one that runs it. Writers use the active one of
-/// both.
+/// The steps of a plan. Words in capitals are a step's arguments. The source is the mirrored cluster, and the target runs
+/// the mirror. Producers write to whichever of the two is active.
 /// </summary>
 internal enum StepKind
 {
-    /// <summary>PRODUCER TOPIC COUNT. A transactional producer leaves its transaction open.</summary>
+    /// <summary>PRODUCER TOPIC COUNT: writes records. A transactional producer leaves its transaction open.</summary>
     Write,
 
-    /// <summary>PRODUCER.</summary>
+    /// <summary>PRODUCER: commits its open transaction.</summary>
     Commit,
 
-    /// <summary>PRODUCER.</summary>
+    /// <summary>PRODUCER: aborts its open transaction.</summary>
     Abort,
 
-    /// <summary>PRODUCER: a new instance takes its place. No switch restarts a producer.</summary>
+    /// <summary>PRODUCER: replaces the producer with a new instance. A cutover alone never does that.</summary>
     Renew,
 
     /// <summary>APPLICATION: processes all that it can read.</summary>
     Run,
 
-    /// <summary>APPLICATION: a group runs at the target from now on, although its topic still follows.</summary>
+    /// <summary>APPLICATION: moves a group to the target while its topic is still being mirrored.</summary>
     Move,
 
     /// <summary>A member of the share group joins at the target, and stays until the switch has ended.</summary>
     Join,
 
-    /// <summary>TOPIC COUNT: the link passes only so many more offsets of each partition.</summary>
+    /// <summary>TOPIC COUNT: lets the mirror fetch only COUNT more offsets of each partition.</summary>
     Lag,
 
-    /// <summary>No topic lags any more.</summary>
+    /// <summary>Removes the limits set by <see cref="Lag"/>.</summary>
     Heal,
 
     /// <summary>
-    /// Waits until the mirror has copied all that the link passes, in the direction in which it copies.
+    /// Waits until the mirror has copied all records that it can reach, to the target or, during failback, to the source.
     /// </summary>
     Sync,
 
-    /// <summary>TOPIC.</summary>
+    /// <summary>TOPIC: adds a partition.</summary>
     AddPartition,
 
     /// <summary>Waits for the active cluster's cleaner.</summary>
@@ -52,7 +52,7 @@ internal enum StepKind
     /// <summary><c>source</c> or <c>target</c>: the node is killed, and starts again.</summary>
     Kill,
 
-    /// <summary><c>source</c> or <c>target</c>: the node stops in order, and starts again.</summary>
+    /// <summary><c>source</c> or <c>target</c>: the node shuts down gracefully and starts again.</summary>
     Restart,
 
     /// <summary>The source is gone for good.</summary>

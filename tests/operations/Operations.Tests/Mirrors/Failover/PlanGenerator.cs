@@ -1,7 +1,7 @@
 namespace Milena.Operations.Tests.Mirrors.Failover;
 
-/// <summary>Draws a plan that the guide allows. No I/O.</summary>
-/// <remarks>Each seed has only a few applications, so that their steps meet often.</remarks>
+/// <summary>Generates a random plan that follows the documented failover procedures. No I/O.</summary>
+/// <remarks>Each plan uses only a few applications, so that their steps interact often.</remarks>
 internal sealed class PlanGenerator
 {
     private const int MaxTransitions = 5;
@@ -19,7 +19,7 @@ internal sealed class PlanGenerator
         _random = new Random(seed);
         _isSourceKafka = isSourceKafka;
 
-        // A cluster has one topic of schemas, and all seeds share the Kafka.
+        // Skip the schema application on Kafka: all seeds share that cluster, which has only one schemas topic.
         string[] available = [.. Names.Services.Where(name => name != Names.Schemas || !isSourceKafka)];
         var services = OneIn(2) ? [] : PickSeveral(available, _random.Next(1, 3));
         _applications = [.. PickSeveral(Names.Clients, _random.Next(1, services.Length == 0 ? 4 : 2)), .. services];
@@ -87,7 +87,7 @@ internal sealed class PlanGenerator
         }
     }
 
-    /// <summary>Mostly with applications that are ahead of the mirror.</summary>
+    /// <summary>Adds a forced cutover, usually after letting the applications get ahead of the mirror.</summary>
     private void AddForcedSwitch()
     {
         if (!OneIn(4))
@@ -111,7 +111,7 @@ internal sealed class PlanGenerator
             Add("LoseSource");
             AddOneIn(2, _applications.Contains(Names.Share), "Join");
             AddOneIn(4, _applications.Contains(Names.Group), $"Move {Names.Group}");
-            AddOneIn(6, true, "Kill target");
+            AddOneIn(6, isAllowed: true, "Kill target");
         }
 
         Add("Force");
@@ -140,14 +140,14 @@ internal sealed class PlanGenerator
                     break;
                 case 13 when _phase == Phase.Following:
                     AddLag();
-                    AddOneIn(3, true, "Heal");
+                    AddOneIn(3, isAllowed: true, "Heal");
                     break;
                 case 14 when _phase == Phase.Following
                     && _applications.Intersect([Names.Group, Names.Share]).ToArray() is [_, ..] movable:
                     Add($"Move {PickOne(movable)}");
                     break;
-                // The tasks of a query with state are fixed when it starts, and the partitions of a topic while it
-                // flows back.
+                // Partitions cannot be added during failback, or to the input of a stateful query, whose tasks are fixed
+                // when it starts.
                 case 15 when _phase != Phase.Returning && !_applications.Contains(Names.Count):
                     Add($"AddPartition {PickOne(_inputs)}");
                     break;
@@ -174,7 +174,8 @@ internal sealed class PlanGenerator
     }
 
     /// <summary>
-    /// Never restarts Kafka, which all seeds share, or the source during a failback, which a crash may make impossible.
+    /// Adds a kill or restart. It never targets Kafka, which all seeds share. It also spares the source during a failback,
+    /// because a crash there can make the failback impossible.
     /// </summary>
     private void AddRestart()
     {
@@ -183,7 +184,7 @@ internal sealed class PlanGenerator
     }
 
     /// <summary>
-    /// The second transaction stays open, and hides the end of the first from readers of committed records.
+    /// Adds two transactions. The second stays open, which hides the end of the first from read_committed consumers.
     /// </summary>
     private void AddOverlappingTransactions()
     {
@@ -218,6 +219,7 @@ internal sealed class PlanGenerator
 
     private void Add(params string[] steps) => _steps.AddRange(steps.Select(Step.Parse));
 
+    /// <summary>Adds the step, if it is allowed, with a probability of 1 in <paramref name="cases"/>.</summary>
     private void AddOneIn(int cases, bool isAllowed, string step)
     {
         if (isAllowed && OneIn(cases))

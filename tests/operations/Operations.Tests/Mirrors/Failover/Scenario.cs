@@ -22,7 +22,7 @@ internal sealed class Scenario : IAsyncDisposable
     private readonly List<Site> _sites = [];
     private MirrorOperator? _mirror;
 
-    /// <param name="kafkaPort">Null for a first source that is Milena.</param>
+    /// <param name="kafkaPort">The port of the Kafka broker to use as the initial source, or null to start Milena.</param>
     private Scenario(Plan plan, int? kafkaPort)
     {
         _plan = plan;
@@ -47,17 +47,17 @@ internal sealed class Scenario : IAsyncDisposable
     public static async Task<List<string>> RunAsync(Plan plan, int? kafkaPort)
     {
         await using var scenario = new Scenario(plan, kafkaPort);
-        var place = "the start";
+        var currentStep = "the start";
         try
         {
             await scenario.StartAsync();
             foreach (var (index, step) in plan.Steps.Index())
             {
-                place = $"step {index + 1}, {step}";
+                currentStep = $"step {index + 1}, {step}";
                 await scenario.RunStepAsync(step);
             }
 
-            place = "the last run of all applications";
+            currentStep = "the last run of all applications";
             await scenario.CheckAsync();
             return [.. scenario.History.Violations.Distinct()];
         }
@@ -66,7 +66,7 @@ internal sealed class Scenario : IAsyncDisposable
             return
             [
                 .. scenario.History.Violations.Distinct(),
-                $"Failed at {place}: {e}",
+                $"Failed at {currentStep}: {e}",
                 .. await scenario.DescribeMirrorAsync(),
             ];
         }
@@ -168,7 +168,7 @@ internal sealed class Scenario : IAsyncDisposable
             await ForEachApplicationAsync(application => application.DrainAsync());
         }
 
-        // A position waits for the end of a transaction that may hold its results.
+        // The mirror holds a group's offsets back while a transaction that may contain the group's output is open.
         var copiesAll = isFollowing && !Mirror.Link.IsLagging && !History.HasOpenTransaction;
         if (copiesAll)
         {
@@ -199,7 +199,7 @@ internal sealed class Scenario : IAsyncDisposable
     {
         var site = step.Subject == "source" ? (MilenaSite)_deployment.Source : _deployment.Target!;
 
-        // A source connector repeats what it has sent since it last stored its offsets.
+        // Drain the source connector first, because a restart would repeat everything since its last stored offsets.
         if (site == _deployment.Active && _applications.OfType<FileSource>().SingleOrDefault() is { } connector)
         {
             await connector.DrainAsync();
@@ -231,10 +231,10 @@ internal sealed class Scenario : IAsyncDisposable
         await Mirror.SwitchAsync(now: true);
         foreach (var topic in Inputs)
         {
-            var kept = (await _deployment.Active.ReadCommittedAsync(topic)).Select(record => record.Id).ToHashSet();
-            History.LossIsReported(History.ToKeep(topic).Where(record => !kept.Contains(record.Id)), topics, gaps);
+            var survivingIds = (await _deployment.Active.ReadCommittedAsync(topic)).Select(record => record.Id).ToHashSet();
+            History.LossIsReported(History.ToKeep(topic).Where(record => !survivingIds.Contains(record.Id)), topics, gaps);
             foreach (var record in History.Records.Where(
-                record => record.Partition.Topic == topic && !kept.Contains(record.Id)))
+                record => record.Partition.Topic == topic && !survivingIds.Contains(record.Id)))
             {
                 record.IsLost = true;
             }
@@ -244,7 +244,7 @@ internal sealed class Scenario : IAsyncDisposable
         await ForEachApplicationAsync(application => application.StartAtTargetAsync(isForced: true));
     }
 
-    /// <summary>A forced switch of topics that flow back loses nothing, and moves no application.</summary>
+    /// <summary>Cancels a running failback with a forced cutover, which loses nothing and moves no application.</summary>
     private async Task CancelFailbackAsync()
     {
         await _writers.CommitAllAsync();

@@ -2,13 +2,16 @@ using Milena.Host.Modules;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>Something whose state has to move with a switch. It is moved as the guide says.</summary>
+/// <summary>
+/// A workload in the failover tests, such as a consumer group, query or connector. At a cutover it is moved to the target
+/// cluster by the documented procedure.
+/// </summary>
 internal abstract class Application(string name, Deployment deployment) : IAsyncDisposable
 {
     public string Name => name;
 
     /// <summary>
-    /// The service within which it runs all the time; null for a client, which runs only in <see cref="RunAsync"/>.
+    /// The service that runs the application continuously, or null for a client, which runs only in <see cref="RunAsync"/>.
     /// </summary>
     public ServicePort? Service => Names.ServiceOf(name);
 
@@ -16,7 +19,7 @@ internal abstract class Application(string name, Deployment deployment) : IAsync
 
     protected string Output => deployment.NameOf(Names.OutputOf(name)!);
 
-    /// <summary>Its name in the clusters.</summary>
+    /// <summary>The application's name in the clusters, which includes the test run's prefix.</summary>
     protected string Id => deployment.NameOf(name);
 
     protected Deployment Deployment => deployment;
@@ -36,30 +39,30 @@ internal abstract class Application(string name, Deployment deployment) : IAsync
         _ => throw new ArgumentException($"There is no application '{name}'.", nameof(name)),
     };
 
-    /// <summary>Sets it up at the first source. Its topics exist.</summary>
+    /// <summary>Sets the application up on the initial source cluster. Its topics already exist.</summary>
     public virtual Task CreateAsync() => Task.CompletedTask;
 
     /// <summary>
-    /// Does some work, and completes when it has processed all that it can read, and has stored its position.
+    /// Runs the application until it has processed all readable records and stored its position.
     /// </summary>
     public abstract Task RunAsync();
 
-    /// <summary>Completes when it has nothing left to do by itself.</summary>
+    /// <summary>Waits until a continuously running application has processed its pending input.</summary>
     public virtual Task DrainAsync() => Task.CompletedTask;
 
-    /// <summary>Notes that the mirror is about to copy all that it has done so far.</summary>
+    /// <summary>Records that the mirror is about to copy all of the application's progress so far.</summary>
     public virtual Task MarkCopiedAsync() => Task.CompletedTask;
 
-    /// <summary>Before a switch, if the source is there.</summary>
+    /// <summary>Stops the application before a cutover. Not called if the source is lost.</summary>
     public virtual Task StopAtSourceAsync() => Task.CompletedTask;
 
-    /// <summary>After the switch of topics that followed.</summary>
+    /// <summary>Starts the application on the target after a cutover.</summary>
     public virtual Task StartAtTargetAsync(bool isForced) => Task.CompletedTask;
 
-    /// <summary>After its input has got a partition in the active cluster.</summary>
+    /// <summary>Makes the application pick up a partition that was added to its input in the active cluster.</summary>
     public virtual Task NoticePartitionsAsync() => Task.CompletedTask;
 
-    /// <summary>Checks its invariants after its last run.</summary>
+    /// <summary>Checks the application's invariants after its last run.</summary>
     public abstract Task CheckAsync();
 
     public virtual ValueTask DisposeAsync() => ValueTask.CompletedTask;

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>A connector whose other system, a file in a folder of its own, outlives every cluster.</summary>
+/// <summary>A connector whose external system is a temporary file, which survives the loss of any cluster.</summary>
 internal abstract class ConnectorApplication(string name, Deployment deployment) : RecordProcessor(name, deployment)
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-failover-");
@@ -29,6 +29,7 @@ internal abstract class ConnectorApplication(string name, Deployment deployment)
         await base.StartAtTargetAsync(isForced);
         if (isForced)
         {
+            // After a forced cutover, the operator must release the connector by removing the mirror's token.
             await SendAsync(HttpMethod.Patch, "config", new JsonObject { ["milena.mirror.token"] = null });
         }
         else

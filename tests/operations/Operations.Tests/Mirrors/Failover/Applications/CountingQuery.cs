@@ -4,7 +4,7 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
 /// <summary>
-/// A query with state, which counts the records of each partition exactly once. Each row names its newest record.
+/// A stateful exactly-once query that counts the records of each partition. Each row includes the latest record's ID.
 /// </summary>
 internal sealed class CountingQuery(string name, Deployment deployment) : Application(name, deployment)
 {
@@ -17,8 +17,8 @@ internal sealed class CountingQuery(string name, Deployment deployment) : Applic
 
     public override Task RunAsync() => DrainAsync();
 
-    // The input is read each time: Kafka confirms a commit before its markers are written, so its last record may still
-    // change.
+    // Reread the input on every attempt. Kafka acknowledges a commit before it writes the markers, so more records may
+    // still become visible.
     public override Task DrainAsync() => Wait.UntilAsync(
         async () => (Last: (await Deployment.Active.ReadLastAsync(Input)).ConvertAll(record => record.Id),
             Rows: await ReadRowsAsync()),

@@ -3,7 +3,8 @@ using Milena.Client;
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
 /// <summary>
-/// Copies records to another topic, in transactions with its positions. The mirror does not know what it writes.
+/// Copies records to another topic and commits its offsets in the same transaction. The mirror is not told which topic
+/// this group writes to.
 /// </summary>
 internal sealed class ExactlyOnceCopier(string name, Deployment deployment) : ConsumerGroup(name, deployment)
 {

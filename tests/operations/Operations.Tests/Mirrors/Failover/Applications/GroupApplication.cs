@@ -2,7 +2,7 @@ using Milena.Operations.Tests.Mirrors.Failover.Sites;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
-/// <summary>A client in a group. It may move to the target before its topic does.</summary>
+/// <summary>A member of a consumer or share group. It may move to the target cluster before the cutover.</summary>
 internal abstract class GroupApplication(string name, Deployment deployment) : RecordProcessor(name, deployment)
 {
     private bool _hasMoved;

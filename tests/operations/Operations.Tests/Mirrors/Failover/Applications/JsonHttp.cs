@@ -8,7 +8,7 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
 internal static class JsonHttp
 {
-    /// <summary>Makes a request of a site's service, on a connection of its own.</summary>
+    /// <summary>Sends a request to one of the site's services over a new connection.</summary>
     /// <exception cref="HttpRequestException">The service responds with an error.</exception>
     public static async Task<JsonNode?> SendAsync(
         this Site site, ServicePort service, HttpMethod method, string path, JsonNode? body = null)

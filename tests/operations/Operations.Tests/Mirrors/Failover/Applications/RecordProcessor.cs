@@ -5,7 +5,7 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Applications;
 
 /// <summary>An application with one result for each record.</summary>
 /// <remarks>
-/// Only a forced switch may repeat a record, and only one that was processed after the mirror last had everything.
+/// A record may be processed twice only after a forced cutover, and only if it was processed after the last full sync.
 /// </remarks>
 internal abstract class RecordProcessor(string name, Deployment deployment) : Application(name, deployment)
 {
@@ -35,7 +35,7 @@ internal abstract class RecordProcessor(string name, Deployment deployment) : Ap
         History.NoAbortedRecordIsProcessed(Name, results);
     }
 
-    /// <summary>The record ids of its results, as the active cluster or the world outside has them.</summary>
+    /// <summary>Reads the IDs of the processed records from the active cluster or the external system.</summary>
     protected abstract Task<List<int>> ReadResultsAsync();
 
     protected virtual bool MayRepeat(int id) => _repeatable.Contains(id);
@@ -44,8 +44,8 @@ internal abstract class RecordProcessor(string name, Deployment deployment) : Ap
         (await Deployment.Active.ReadCommittedAsync(Output)).ConvertAll(record => record.Id);
 
     /// <summary>
-    /// Waits for the result of the last record of each partition. Whether earlier ones were skipped is for the
-    /// invariants to say.
+    /// Waits for the result of the last record of each partition. Skipped earlier records are detected later, by
+    /// <see cref="CheckAsync"/>.
     /// </summary>
     protected async Task WhenLastRecordsAreProcessedAsync()
     {

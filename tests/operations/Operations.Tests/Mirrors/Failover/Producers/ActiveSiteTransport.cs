@@ -5,7 +5,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 
-/// <summary>Leads every address to the active cluster, as a name in the DNS does that is moved with a switch.</summary>
+/// <summary>Routes every connection to the active cluster, like a DNS name that is repointed at a cutover.</summary>
 internal sealed class ActiveSiteTransport(Deployment deployment) : ITransport
 {
     public bool RespondsInOrder => true;

@@ -8,9 +8,10 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 
 /// <summary>
-/// An idempotent producer on the wire. It keeps its id and its sequences when another cluster responds, as Java's does.
+/// An idempotent producer built on raw requests. Like the Java producer, it keeps its ID and sequence numbers when it
+/// reaches a different cluster.
 /// </summary>
-/// <remarks>When a broker rejects a sequence, it raises its epoch and starts all sequences at zero.</remarks>
+/// <remarks>When a broker rejects a sequence number, the producer bumps its epoch and restarts all sequences at zero.</remarks>
 internal sealed class IdempotentProducer(string name, Deployment deployment) : ModelProducer
 {
     private const int BatchRecords = 2;

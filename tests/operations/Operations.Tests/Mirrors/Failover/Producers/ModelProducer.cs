@@ -5,7 +5,7 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 /// </summary>
 internal abstract class ModelProducer : IAsyncDisposable
 {
-    /// <summary>Sends records, and notes in each its offset and its outcome.</summary>
+    /// <summary>Sends the records, and stores the offset and outcome in each of them.</summary>
     public abstract Task WriteAsync(IReadOnlyList<SentRecord> records);
 
     /// <summary>Ends this instance. The next write starts another.</summary>

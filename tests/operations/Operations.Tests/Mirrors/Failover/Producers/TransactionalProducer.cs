@@ -5,10 +5,10 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Failover.Producers;
 
 /// <summary>
-/// Milena's transactional producer. A transaction stays open over steps, topics, and forced switches.
+/// Milena's transactional producer. One transaction can span several plan steps, topics and forced cutovers.
 /// </summary>
 /// <remarks>
-/// Another cluster may reject the instance. The transaction then counts as aborted, and a new instance takes over.
+/// After a cutover, the new cluster may reject the producer. Its transaction then counts as aborted, and it is recreated.
 /// </remarks>
 internal sealed class TransactionalProducer(string name, Deployment deployment) : ModelProducer
 {

@@ -33,7 +33,8 @@ internal sealed class Writers : IAsyncDisposable
 
     /// <summary>Writes to each partition, up to an offset that no cluster has used before.</summary>
     /// <remarks>
-    /// An application that has skipped records still gets the last one, so its run ends without a timeout.
+    /// An application that wrongly skips records thus still receives the last one, and fails an invariant instead of
+    /// timing out.
     /// </remarks>
     public async Task TopUpAsync(string topic)
     {

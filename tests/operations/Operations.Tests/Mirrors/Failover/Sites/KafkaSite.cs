@@ -10,10 +10,10 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Mirrors.Failover.Sites;
 
 /// <summary>
-/// One run's part of a Kafka that all runs share. A node without a broker stands in for ksqlDB and for Kafka's Connect
-/// worker.
+/// One test run's view of the Kafka broker that all runs share. A Milena node without the broker role replaces ksqlDB and
+/// Kafka Connect.
 /// </summary>
-/// <param name="run">Stands in the names of all its topics and groups.</param>
+/// <param name="run">The run's ID, which is part of all its topic and group names.</param>
 internal sealed class KafkaSite(int port, string run, IEnumerable<ServicePort> services) : Site(port, services)
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-failover-");
@@ -48,7 +48,7 @@ internal sealed class KafkaSite(int port, string run, IEnumerable<ServicePort> s
             configuration, NullLoggerFactory.Instance, TimeProvider.System, Wait.Token());
     }
 
-    /// <summary>Ends the services. The broker goes on, for the other runs.</summary>
+    /// <summary>Kills only the services. The broker keeps running for the other test runs.</summary>
     public override async Task KillAsync()
     {
         await (_node?.KillAsync() ?? Task.CompletedTask);

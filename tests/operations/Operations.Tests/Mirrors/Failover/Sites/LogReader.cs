@@ -13,13 +13,14 @@ internal sealed record StoredRecord(TopicPartition Partition, long Offset, strin
 {
     public int Id => (int)Value["id"]!;
 
-    /// <summary>SQL writes the names of columns in capitals.</summary>
+    /// <summary>Parses property names case-insensitively, because SQL writes column names in uppercase.</summary>
     public static JsonNode ParseValue(ReadOnlySpan<byte> json) =>
         JsonNode.Parse(json, new JsonNodeOptions { PropertyNameCaseInsensitive = true })!;
 }
 
 /// <summary>
-/// Reads whole topics by plain fetches: a consumer cannot say that it has reached an end that is no record.
+/// Reads whole topics with raw Fetch requests. A consumer cannot signal that it has reached the end if the last offset
+/// is not a record, such as a transaction marker.
 /// </summary>
 internal static class LogReader
 {
@@ -92,16 +93,16 @@ internal static class LogReader
             rest = rest[header.SizeInBytes..])
         {
             offset = header.NextOffset;
-            Predicate<FetchResponse.AbortedTransaction> covers =
+            Predicate<FetchResponse.AbortedTransaction> containsBatch =
                 found => found.ProducerId == header.ProducerId && found.FirstOffset < offset;
             if (header.IsControl)
             {
-                aborted.RemoveAll(covers);
+                aborted.RemoveAll(containsBatch);
                 continue;
             }
 
             Assert.Equal(CompressionCodec.None, header.Codec);
-            var isAborted = header.IsTransactional && aborted.Exists(covers);
+            var isAborted = header.IsTransactional && aborted.Exists(containsBatch);
             for (var reader = new RecordReader(rest[RecordBatchHeader.Size..header.SizeInBytes]); reader.TryRead(
                 out var record);)
             {

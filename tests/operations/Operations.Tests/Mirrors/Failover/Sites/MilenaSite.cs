@@ -10,7 +10,7 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Sites;
 /// <summary>A node in this process. It keeps its addresses when it restarts.</summary>
 internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreePorts.One(), services)
 {
-    /// <summary>Short intervals, by Kafka's names.</summary>
+    /// <summary>Settings that speed the tests up. Both Kafka and Milena understand them.</summary>
     public static readonly string[] BrokerSettings =
     [
         "group.initial.rebalance.delay.ms=0",
@@ -46,7 +46,7 @@ internal sealed class MilenaSite(IEnumerable<ServicePort> services) : Site(FreeP
 
     public Task StopAsync() => _cluster.StopAsync(1);
 
-    /// <summary>Starts a round of each of the mirror's copiers now, and waits until all have succeeded.</summary>
+    /// <summary>Runs each of the mirror's periodic synchronization tasks now, and waits until all have succeeded.</summary>
     public Task RunRoundAsync(string mirror) =>
         _cluster[1].Context.Get<MirrorsService>()
             .WhenRoundCompletesAsync(mirror, kind: null, skipPause: true)

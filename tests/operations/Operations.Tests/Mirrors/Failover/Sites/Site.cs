@@ -58,12 +58,12 @@ internal abstract class Site : IAsyncDisposable
     /// <summary>A new client, which knows nothing of the cluster yet.</summary>
     public MilenaClient Connect() => MilenaClient.Connect(Address, Options);
 
-    /// <param name="isStable">Gives last stable offsets in place of high watermarks.</param>
+    /// <param name="isStable">Whether to return last stable offsets instead of high watermarks.</param>
     public async Task<Dictionary<TopicPartition, long>> EndsAsync(string topic, bool isStable = false) =>
         (await Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, isStable))
             .ToDictionary(end => new TopicPartition(topic, end.Key), end => end.Value.Offset!.Value);
 
-    /// <summary>Markers are written after the commit has returned.</summary>
+    /// <summary>Waits for the topic's transaction markers, which are written after the commit has returned.</summary>
     public Task WhenTransactionsHaveEndedAsync(string topic) => Wait.UntilAsync(
         async () => (await EndsAsync(topic, isStable: true)).Values.Sum() == (await EndsAsync(topic)).Values.Sum(),
         () => topic);
