@@ -25,13 +25,13 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
             "log.cleaner.backoff.ms=200");
         var servers = $"127.0.0.1:{kafka.Port}";
         await using var source = MilenaClient.Connect(servers);
-        var there = new WireLog(servers, Topic);
-        var here = new WireLog(clusters.Own.BootstrapServers, Topic);
+        var sourceLog = new WireLog(servers, Topic);
+        var targetLog = new WireLog(clusters.Own.BootstrapServers, Topic);
         var time = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
         await source.Admin.CreateTopicAsync(Topic, 1);
         foreach (var codec in Enum.GetValues<CompressionCodec>())
         {
-            there.Append(Batches.Plain(records: 20, valueBytes: 100, time, codec));
+            sourceLog.Append(Batches.Plain(records: 20, valueBytes: 100, time, codec));
         }
 
         await source.Admin.DeleteRecordsAsync(new TopicPartition(Topic, 0), 5);
@@ -47,10 +47,10 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
 
         // The last marker is written after the commit has returned.
         await clusters.Own.WhenCopiedAsync(Topic, 104);
-        var last = there.Append(Batches.Plain(records: 20, valueBytes: 100, time));
+        var last = sourceLog.Append(Batches.Plain(records: 20, valueBytes: 100, time));
         await clusters.Own.WhenCopiedAsync(Topic, 124);
-        Assert.Equal(there.Digest(5), here.Digest(5));
-        Assert.Equal(there.Transactions(5), here.Transactions(5));
+        Assert.Equal(sourceLog.Digest(5), targetLog.Digest(5));
+        Assert.Equal(sourceLog.Transactions(5), targetLog.Transactions(5));
         Assert.Contains(
             $"milena mirror switch {Topic} {Topic}",
             KafkaProcess.RunTool(
@@ -58,7 +58,7 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
                 "--bootstrap-server", clusters.Own.BootstrapServers, "--topic", Topic, "--max-messages", "1"),
             StringComparison.Ordinal);
 
-        // Kafka removes the batch with which the log here ends, and leaves gaps after it.
+        // Kafka compacts away the batch that ends the target's log, and leaves gaps after it.
         await clusters.PauseAsync(Topic);
         await source.Admin.AlterConfigsAsync(
             ConfigResource.Topic(Topic),
@@ -71,17 +71,17 @@ public sealed class KafkaSourceTests(TwoClusters clusters)
         Wait.Until(
             () =>
             {
-                end = there.Append(
+                end = sourceLog.Append(
                     Batches.Plain(records: 20, timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
                     + 20;
-                return RecordBatchHeader.TryRead(there.Read(last)[0], out var header) == ErrorCode.None
+                return RecordBatchHeader.TryRead(sourceLog.Read(last)[0], out var header) == ErrorCode.None
                     && header.BaseOffset > 124;
             },
             () => "Kafka has compacted the topic");
         await Own.ResumeMirrorAsync(Topic);
         await clusters.Own.WhenCopiedAsync(Topic, end);
         await Own.SwitchMirrorAsync(Topic, [Topic], now: false, Wait.Timeout);
-        Assert.Equal(end, here.Append(Batches.Plain(timestampMs: time)));
+        Assert.Equal(end, targetLog.Append(Batches.Plain(timestampMs: time)));
         await Own.StopMirrorAsync(Topic);
     }
 }

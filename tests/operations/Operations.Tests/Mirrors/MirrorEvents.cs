@@ -7,6 +7,7 @@ using Milena.Testing;
 namespace Milena.Operations.Tests.Mirrors;
 
 /// <summary>Waits for the work of a cluster's mirrors.</summary>
+/// <remarks>A round is one pass of a mirror's periodic synchronization, such as of topics or group offsets.</remarks>
 internal static class MirrorEvents
 {
     public const string Groups = "groups";
@@ -48,7 +49,7 @@ internal static class MirrorEvents
         [CallerArgumentExpression(nameof(isExpected))] string? expected = null) =>
         Wait.WhenAsync(own.NextChangeAsync, () => own.StatusAsync(mirror), isExpected, Describe, expected);
 
-    /// <summary>Polls for what leaders report of their partitions, of which they announce no change.</summary>
+    /// <summary>Polls the status, because partition leaders raise no event when their mirror state changes.</summary>
     public static Task<MirrorStatus> UntilAsync(
         this MilenaTestBroker own, string mirror, Func<MirrorStatus, bool> isExpected,
         [CallerArgumentExpression(nameof(isExpected))] string? expected = null) =>

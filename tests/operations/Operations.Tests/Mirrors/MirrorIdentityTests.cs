@@ -67,16 +67,16 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
     [Fact]
     public async Task Other_records_under_a_known_producer_id_are_no_duplicates_in_topics_that_were_never_mirrored()
     {
-        await using var own = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["before"] });
-        Assert.Equal(0, new WireLog(own.BootstrapServers, "before").Append(BatchOf("local")));
+        await using var target = await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["before"] });
+        Assert.Equal(0, new WireLog(target.BootstrapServers, "before").Append(BatchOf("local")));
 
         await Source.Admin.CreateTopicAsync("same-id", 1);
-        await own.Client.Admin.StartMirrorAsync("same-id", TwoClusters.SettingsOf(clusters.Source, "same-id"));
-        await own.Client.Admin.CreateTopicAsync("after", 1);
+        await target.Client.Admin.StartMirrorAsync("same-id", TwoClusters.SettingsOf(clusters.Source, "same-id"));
+        await target.Client.Admin.CreateTopicAsync("after", 1);
 
         foreach (var topic in new[] { "after", "before" })
         {
-            var log = new WireLog(own.BootstrapServers, topic);
+            var log = new WireLog(target.BootstrapServers, topic);
             Assert.Equal(0, log.Append(BatchOf("local")));
             // A replica does not announce that it has its new settings.
             Wait.Until(
@@ -97,17 +97,17 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
     [Fact]
     public async Task Producer_ids_and_schema_ids_are_none_of_a_cluster_that_counts_even_after_the_mirror_is_stopped()
     {
-        await using var own =
+        await using var target =
             await MilenaTestBroker.StartAsync(new TestBrokerOptions { Topics = ["local"], SchemaRegistry = true });
-        using var registry = new HttpClient { BaseAddress = new Uri(own.SchemaRegistryUrl), Timeout = Wait.Timeout };
+        using var registry = new HttpClient { BaseAddress = new Uri(target.SchemaRegistryUrl), Timeout = Wait.Timeout };
         Assert.Equal(1, await RegisterAsync("int"));
         var before = await ProduceAsync();
         Assert.All(before, id => Assert.InRange(id, 0, 999));
 
         await Source.Admin.CreateTopicAsync("counted", 1);
-        await own.Client.Admin.StartMirrorAsync("counted", TwoClusters.SettingsOf(clusters.Source, "counted"));
-        await own.Client.Admin.StopMirrorAsync("counted", deleteTopics: true);
-        await own.WaitForMetadataAsync();
+        await target.Client.Admin.StartMirrorAsync("counted", TwoClusters.SettingsOf(clusters.Source, "counted"));
+        await target.Client.Admin.StopMirrorAsync("counted", deleteTopics: true);
+        await target.WaitForMetadataAsync();
 
         // The broker still has a block of earlier ids, and the transactional id has one of them.
         var after = (await ProduceAsync()).Except(before).ToList();
@@ -115,12 +115,12 @@ public sealed class MirrorIdentityTests(TwoClusters clusters)
         Assert.All(after, id => Assert.True(id > uint.MaxValue));
 
         // It began at epoch 1, and the commit has added one.
-        Assert.Equal(2, (await own.Client.Admin.DescribeTransactionsAsync(["kept"]))["kept"].ProducerEpoch);
+        Assert.Equal(2, (await target.Client.Admin.DescribeTransactionsAsync(["kept"]))["kept"].ProducerEpoch);
         Assert.True(await RegisterAsync("long") > 10_000_000);
 
         async Task<List<long>> ProduceAsync()
         {
-            await using var client = own.CreateClient();
+            await using var client = target.CreateClient();
             await client.SendAsync("local", "key", "idempotent");
             await using var producer = client.CreateProducer(new ProducerOptions { TransactionalId = "kept" });
             await using var transaction = await producer.BeginTransactionAsync();

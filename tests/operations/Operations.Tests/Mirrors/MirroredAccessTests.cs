@@ -21,43 +21,42 @@ public sealed class MirroredAccessTests
     public async Task What_was_copied_follows_the_source_and_what_was_made_here_stays_also_after_a_restart()
     {
         await using var sourceBroker = await StartAsync("source-secret", "orders");
-        await using var ownBroker = await StartAsync("own-secret", "private");
+        await using var targetBroker = await StartAsync("own-secret", "private");
         var source = sourceBroker.Client.Admin;
-        var own = ownBroker.Client.Admin;
+        var target = targetBroker.Client.Admin;
         var both = Reads with { Principal = "User:bob" };
         var revoked = Reads with { Principal = "User:eve" };
         var added = Reads with { Host = "10.0.0.7" };
-        AclRule[] held =
+        AclRule[] withheldRules =
         [
             Reads with { ResourceName = "private" },
             new(AclResourceType.Cluster, Cluster, "User:ann", AclOperation.Alter),
         ];
-        (await own.CreateAclsAsync([both])).ThrowIfFailed();
-        (await source.CreateAclsAsync([Reads, both, revoked, .. held])).ThrowIfFailed();
+        (await target.CreateAclsAsync([both])).ThrowIfFailed();
+        (await source.CreateAclsAsync([Reads, both, revoked, .. withheldRules])).ThrowIfFailed();
         await source.SetScramPasswordAsync("ann", "first", iterations: 4096);
         await source.SetScramPasswordAsync("eve", "first", iterations: 4096);
         await LimitAsync(source, "ann", 1e6);
         await LimitAsync(source, "bob", 1e6);
         await CommitAsync(source, 5);
-        await own.StartMirrorAsync(
+        await target.StartMirrorAsync(
             "old",
             TwoClusters.SettingsOf(
                 sourceBroker, "orders", [("access", "true"), ("groups", "*"), .. Login("admin", "source-secret")]));
-        await ownBroker.WhenReportedAsync("old", RoundKinds.Topics, report => report.Topics.Count == 1);
+        await targetBroker.WhenReportedAsync("old", RoundKinds.Topics, report => report.Topics.Count == 1);
 
-        // A round that meets the topic while it is created takes it for this cluster's own, and leaves its rules to the
-        // next.
-        await ownBroker.RunRoundAsync("old");
-        Assert.Equal(3, (await own.DescribeScramUsersAsync()).Count);
-        Assert.Single(await own.ListGroupOffsetsAsync("app"));
+        // A round that runs while the topic is being created treats it as a local topic. The next one copies its ACLs.
+        await targetBroker.RunRoundAsync("old");
+        Assert.Equal(3, (await target.DescribeScramUsersAsync()).Count);
+        Assert.Single(await target.ListGroupOffsetsAsync("app"));
         Assert.Equal(
             [Reads, both, revoked],
-            [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
+            [.. (await target.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
 
-        await own.DeleteRuleAsync(revoked);
-        await LimitAsync(own, "bob", 2e6);
-        await CommitAsync(own, 3);
-        await ownBroker.StopAsync();
+        await target.DeleteRuleAsync(revoked);
+        await LimitAsync(target, "bob", 2e6);
+        await CommitAsync(target, 3);
+        await targetBroker.StopAsync();
         await source.DeleteRuleAsync(Reads);
         await source.DeleteRuleAsync(both);
         (await source.CreateAclsAsync([added])).ThrowIfFailed();
@@ -65,51 +64,51 @@ public sealed class MirroredAccessTests
         await LimitAsync(source, "bob", 3e6);
         await source.SetScramPasswordAsync("ann", "second", iterations: 4096);
         await source.DeleteUserAsync("eve");
-        await ownBroker.RestartAsync();
+        await targetBroker.RestartAsync();
 
-        await ownBroker.RunRoundAsync("old");
-        var status = await ownBroker.StatusAsync("old");
+        await targetBroker.RunRoundAsync("old");
+        var status = await targetBroker.StatusAsync("old");
         Assert.Equal(
             [added, both],
-            [.. (await own.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
-        var quota = Assert.Single(await own.DescribeQuotasAsync());
+            [.. (await target.DescribeAclsAsync()).OrderBy(rule => rule.Principal, StringComparer.Ordinal)]);
+        var quota = Assert.Single(await target.DescribeQuotasAsync());
         Assert.Equal(("bob", 2e6), (quota.Key.User, quota.Value.Single().Value));
-        Assert.Equal(["admin", "ann"], (await own.DescribeScramUsersAsync()).Keys.Order(StringComparer.Ordinal));
-        Assert.Equal(3, Assert.Single(await own.ListGroupOffsetsAsync("app")).Value.Offset);
+        Assert.Equal(["admin", "ann"], (await target.DescribeScramUsersAsync()).Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(3, Assert.Single(await target.ListGroupOffsetsAsync("app")).Value.Offset);
         Assert.Superset(
-            held.Append(revoked).Select(RuleText.Of).Append("user admin").Append("quota of user bob").ToHashSet(),
+            withheldRules.Append(revoked).Select(RuleText.Of).Append("user admin").Append("quota of user bob").ToHashSet(),
             status.Rounds.SelectMany(round => round.Notes).Select(note => note.Subject).ToHashSet());
         foreach (var (user, password) in new[] { ("ann", "second"), ("admin", "own-secret") })
         {
             var settings = Login(user, password).ToDictionary();
             await using var client = MilenaClient.Connect(
-                ownBroker.BootstrapServers,
+                targetBroker.BootstrapServers,
                 new ClientOptions { Security = SecurityOptions.From(settings.GetValueOrDefault) });
             Assert.Single((await client.Admin.DescribeClusterAsync()).Brokers);
         }
 
-        // Writers are shut out of the source before the switch and readers after it. Neither happens here, also not on
-        // the way back.
+        // The source denies writers before the cutover and readers after it. Neither change is copied to the target,
+        // even during failback.
         var last = new AclRule(AclResourceType.Group, "last", "User:ann", AclOperation.Read);
         (await source.CreateAclsAsync([Fence])).ThrowIfFailed();
-        await own.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
+        await target.SwitchMirrorAsync("old", ["orders"], now: false, Wait.Timeout);
         await source.DeleteRuleAsync(added);
-        await own.ReturnMirrorTopicsAsync("old", ["orders"], finish: false);
+        await target.ReturnMirrorTopicsAsync("old", ["orders"], finish: false);
         (await source.CreateAclsAsync([last])).ThrowIfFailed();
-        await ownBroker.RunRoundAsync("old", MirrorEvents.Access);
-        Assert.Equal(new HashSet<AclRule> { added, both, last }, (await own.DescribeAclsAsync()).ToHashSet());
+        await targetBroker.RunRoundAsync("old", MirrorEvents.Access);
+        Assert.Equal(new HashSet<AclRule> { added, both, last }, (await target.DescribeAclsAsync()).ToHashSet());
 
         // A login that may change users, and is no broker, does not get their keys.
         (await source.CreateAclsAsync([new(AclResourceType.Topic, "*", "User:ann", AclOperation.All)])).ThrowIfFailed();
-        await own.ChangeMirrorAsync(
+        await target.ChangeMirrorAsync(
             "old", Login("ann", "second").ToDictionary(entry => entry.Name, string? (entry) => entry.Value));
         // Ann may not read quotas. Until a round has run with her login, one with the administrator's could still copy
         // a new user.
-        await ownBroker.WhenReportedAsync(
+        await targetBroker.WhenReportedAsync(
             "old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
                 note => note is { Subject: "quotas", IsWarning: true }));
         await source.SetScramPasswordAsync("joe", "first", iterations: 4096);
-        await ownBroker.WhenReportedAsync(
+        await targetBroker.WhenReportedAsync(
             "old", MirrorEvents.Access, status => status.Rounds.SelectMany(round => round.Notes).Any(
                 note => note is { Subject: "user joe", IsWarning: true }
                     && note.Text.Contains("ClusterAction", StringComparison.Ordinal)));

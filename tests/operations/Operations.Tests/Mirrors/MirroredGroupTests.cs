@@ -83,15 +83,15 @@ public sealed class MirroredGroupTests(TwoClusters clusters) : IAsyncLifetime
         var name = await StartAsync("g-twice");
         await CommitAsync(Source, name, name, new(10));
         var options = Members with { AutoCommitInterval = TimeSpan.FromHours(1) };
-        await using var there = Source.CreateConsumer<string, string>([name], name, options);
-        await using var here = Own.CreateConsumer<string, string>([name], name, options);
-        var next = Task.WhenAll(there.NextAsync(_timeout).AsTask(), here.NextAsync(_timeout).AsTask());
+        await using var sourceConsumer = Source.CreateConsumer<string, string>([name], name, options);
+        await using var targetConsumer = Own.CreateConsumer<string, string>([name], name, options);
+        var next = Task.WhenAll(sourceConsumer.NextAsync(_timeout).AsTask(), targetConsumer.NextAsync(_timeout).AsTask());
         await clusters.Own.WhenReportedAsync(name, MirrorEvents.Groups, status => HasWarning(status, "both clusters"));
 
         await SendAsync(Source, name, 3);
         await next;
-        await here.CommitAsync(CreateOffsets(name, new(11)));
-        await there.CommitAsync(CreateOffsets(name, new(13)));
+        await targetConsumer.CommitAsync(CreateOffsets(name, new(11)));
+        await sourceConsumer.CommitAsync(CreateOffsets(name, new(13)));
         await clusters.Own.RunRoundAsync(name);
         Assert.Equal(11, (await GetCommittedOffsetAsync(Own, name, name)).Offset);
     }

@@ -22,16 +22,16 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Fact]
     public async Task Batches_keep_their_bytes_and_offsets_and_the_start_follows_the_sources()
     {
-        var (there, here) = await CreateAsync("bytes", ("max.message.bytes", "9000000"));
-        there.Append(Batches.Plain(records: 10, timestampMs: Now));
-        there.Append(Batches.Plain(records: 10, timestampMs: Now));
+        var (sourceLog, targetLog) = await CreateAsync("bytes", ("max.message.bytes", "9000000"));
+        sourceLog.Append(Batches.Plain(records: 10, timestampMs: Now));
+        sourceLog.Append(Batches.Plain(records: 10, timestampMs: Now));
         await Source.DeleteRecordsAsync(new TopicPartition("bytes", 0), 15);
         foreach (var codec in Enum.GetValues<CompressionCodec>())
         {
-            there.Append(Batches.Plain(records: 20, valueBytes: 100, Now, codec));
+            sourceLog.Append(Batches.Plain(records: 20, valueBytes: 100, Now, codec));
         }
 
-        there.Append(Batches.Plain(valueBytes: 5 << 20, timestampMs: Now));
+        sourceLog.Append(Batches.Plain(valueBytes: 5 << 20, timestampMs: Now));
         await Source.AlterConfigsAsync(
             ConfigResource.Topic("bytes"), [ConfigChange.Set("max.message.bytes", "100000")]);
         await clusters.StartAsync("bytes", "bytes");
@@ -41,8 +41,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         await using var open = await BeginAndSendAsync(producer, "bytes");
         await clusters.WhenCaughtUpAsync("bytes");
 
-        Assert.Equal(there.Digest(15), here.Digest(15));
-        Assert.Equal("stable to 125, aborted from 121", here.Transactions(120));
+        Assert.Equal(sourceLog.Digest(15), targetLog.Digest(15));
+        Assert.Equal("stable to 125, aborted from 121", targetLog.Transactions(120));
         await clusters.Own.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 15);
         await Source.DeleteRecordsAsync(new TopicPartition("bytes", 0), 100);
         await clusters.Own.WhenLeaderHasAsync("bytes", leader => leader.StartOffset == 100);
@@ -52,8 +52,8 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Fact]
     public async Task Writers_are_notified_of_what_to_do_and_a_reader_that_is_ahead_waits()
     {
-        var (there, here) = await CreateAsync("closed");
-        there.Append(Batches.Plain(timestampMs: Now));
+        var (sourceLog, targetLog) = await CreateAsync("closed");
+        sourceLog.Append(Batches.Plain(timestampMs: Now));
         await clusters.StartAsync("closed", "closed");
         await clusters.WhenCaughtUpAsync("closed");
 
@@ -69,18 +69,18 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         var added = (AddPartitionsToTxnResponse)wire.Ask(ApiKey.AddPartitionsToTxn, 3, adding)!;
         Assert.Equal(
             ErrorCode.PolicyViolation, added.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode);
-        Assert.Equal(ErrorCode.None, here.Fetch(50).ErrorCode);
+        Assert.Equal(ErrorCode.None, targetLog.Fetch(50).ErrorCode);
 
         await clusters.SwitchAsync("closed", "closed");
-        Assert.Equal(1, here.Append(Batches.Plain(timestampMs: Now)));
-        Assert.Equal(ErrorCode.OffsetOutOfRange, here.Fetch(50).ErrorCode);
+        Assert.Equal(1, targetLog.Append(Batches.Plain(timestampMs: Now)));
+        Assert.Equal(ErrorCode.OffsetOutOfRange, targetLog.Fetch(50).ErrorCode);
         await Own.StopMirrorAsync("closed");
     }
 
     [Fact]
     public async Task Only_a_forced_switch_ends_a_transaction_of_the_source()
     {
-        var (_, here) = await CreateAsync("forced");
+        var (_, targetLog) = await CreateAsync("forced");
         await using var producer = CreateProducer("forced");
         await using var open = await BeginAndSendAsync(producer, "forced");
         await clusters.StartAsync("forced", "forced");
@@ -89,11 +89,11 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         var partition = new TopicPartition("forced", 0);
         var foreign = Assert.Single((await Own.DescribeProducersAsync([partition]))[partition]);
         await Assert.ThrowsAsync<ClientException>(() => Own.AbortTransactionAsync(partition, foreign));
-        Assert.Equal("stable to 0, aborted from ", here.Transactions());
+        Assert.Equal("stable to 0, aborted from ", targetLog.Transactions());
 
         await Own.SwitchMirrorAsync("forced", ["forced"], now: true, Wait.Timeout);
-        Assert.Equal("stable to 2, aborted from 0", here.Transactions());
-        Assert.Equal(2, here.Append(Batches.Idempotent(foreign.ProducerId, epoch: 0, sequence: 0, timestampMs: Now)));
+        Assert.Equal("stable to 2, aborted from 0", targetLog.Transactions());
+        Assert.Equal(2, targetLog.Append(Batches.Idempotent(foreign.ProducerId, epoch: 0, sequence: 0, timestampMs: Now)));
         await Own.StopMirrorAsync("forced");
     }
 
@@ -130,29 +130,29 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Fact]
     public async Task After_a_purge_of_the_source_every_replica_forgets_the_transaction_whose_marker_was_missed()
     {
-        await using var own = await MilenaTestBroker.StartAsync(
+        await using var target = await MilenaTestBroker.StartAsync(
             new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
-        var (there, _) = await CreateAsync("purged");
-        var admin = own.Client.Admin;
-        var here = new WireLog(own.BootstrapServers, "purged");
+        var (sourceLog, _) = await CreateAsync("purged");
+        var admin = target.Client.Admin;
+        var targetLog = new WireLog(target.BootstrapServers, "purged");
         await using var producer = CreateProducer("purged");
         await using var open = await BeginAndSendAsync(producer, "purged");
         await admin.StartMirrorAsync("purged", TwoClusters.SettingsOf(clusters.Source, "purged"));
-        await own.WhenCopiedAsync("purged", end: 1);
+        await target.WhenCopiedAsync("purged", end: 1);
         await admin.PauseMirrorAsync("purged");
-        await own.RunRoundAsync("purged");
+        await target.RunRoundAsync("purged");
 
         await open.CommitAsync();
         await clusters.Source.WhenLeaderHasAsync("purged", leader => leader.HighWatermark == 2);
         await Source.DeleteRecordsAsync(new TopicPartition("purged", 0), 2);
         await admin.ResumeMirrorAsync("purged");
-        await own.WhenCopiedAsync("purged", end: 2);
-        there.Append(Batches.Plain(records: 3, timestampMs: Now));
-        await own.WhenCopiedAsync("purged", end: 5);
-        await own.KillAsync((await admin.DescribeTopicAsync("purged")).Partitions[0].Leader!.Value);
+        await target.WhenCopiedAsync("purged", end: 2);
+        sourceLog.Append(Batches.Plain(records: 3, timestampMs: Now));
+        await target.WhenCopiedAsync("purged", end: 5);
+        await target.KillAsync((await admin.DescribeTopicAsync("purged")).Partitions[0].Leader!.Value);
 
         await admin.SwitchMirrorAsync("purged", ["purged"], now: false, Wait.Timeout);
-        Assert.Equal(there.Digest(2), here.Digest(2));
+        Assert.Equal(sourceLog.Digest(2), targetLog.Digest(2));
         Assert.Equal(5, (await admin.ListOffsetsAsync("purged", OffsetSpec.Latest, readCommitted: true))[0].Offset);
     }
 
@@ -162,25 +162,25 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     public async Task An_old_source_is_followed_until_it_has_another_history(string name, int records, string error)
     {
         using var old = new OldBroker(clusters.Source.BootstrapServers);
-        var (there, here) = await CreateAsync(name);
-        there.Append(BuildKeyedBatch(("a", "1")));
-        there.Append(BuildKeyedBatch(("a", "2")));
+        var (sourceLog, targetLog) = await CreateAsync(name);
+        sourceLog.Append(BuildKeyedBatch(("a", "1")));
+        sourceLog.Append(BuildKeyedBatch(("a", "2")));
         await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
         await clusters.WhenCaughtUpAsync(name);
         Assert.Equal(Guid.Empty, (await Own.DescribeMirrorsAsync(name))[0].Topics[0].SourceTopicId);
-        var first = there.Digest();
+        var first = sourceLog.Digest();
 
         await clusters.PauseAsync(name);
         await Source.DeleteTopicAsync(name);
         await CreateAsync(name);
         for (var i = 0; i < records; i++)
         {
-            there.Append(BuildKeyedBatch(("b", "other")));
+            sourceLog.Append(BuildKeyedBatch(("b", "other")));
         }
 
         await Own.ResumeMirrorAsync(name);
         await clusters.WhenStoppedAsync(name, error);
-        Assert.Equal(first, here.Digest());
+        Assert.Equal(first, targetLog.Digest());
 
         await clusters.PauseAsync(name);
         old.StandBefore(clusters.Own.BootstrapServers);
@@ -193,15 +193,15 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     [Fact]
     public async Task The_rate_holds_records_back_until_it_is_raised()
     {
-        var (there, here) = await CreateAsync("slow");
+        var (sourceLog, targetLog) = await CreateAsync("slow");
         for (var i = 0; i < 100; i++)
         {
-            there.Append(Batches.Plain(valueBytes: 2000, timestampMs: Now));
+            sourceLog.Append(Batches.Plain(valueBytes: 2000, timestampMs: Now));
         }
 
         await clusters.StartAsync("slow", "slow", ("max.bytes.per.second", "10"));
         await clusters.Own.WhenCopiedAsync("slow", end: 1);
-        Assert.InRange(here.Read().Count, 1, 50);
+        Assert.InRange(targetLog.Read().Count, 1, 50);
         await Own.ChangeMirrorAsync("slow", new Dictionary<string, string?> { ["max.bytes.per.second"] = null });
         await clusters.WhenCaughtUpAsync("slow");
         await Own.StopMirrorAsync("slow", deleteTopics: true);
@@ -211,15 +211,15 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     public async Task Over_a_slow_link_records_travel_compressed_and_arrive_unchanged()
     {
         using var link = new OldBroker(clusters.Source.BootstrapServers) { BytesPerSecond = 6_000_000 };
-        var (there, here) = await CreateAsync("far");
+        var (sourceLog, targetLog) = await CreateAsync("far");
         for (var i = 0; i < 40; i++)
         {
-            there.Append(Batches.Plain(records: 3, valueBytes: 100_000, Now));
+            sourceLog.Append(Batches.Plain(records: 3, valueBytes: 100_000, Now));
         }
 
         await clusters.StartAsync("far", "far", ("bootstrap.servers", link.Address));
         await clusters.WhenCaughtUpAsync("far");
-        Assert.Equal(there.Digest(), here.Digest());
+        Assert.Equal(sourceLog.Digest(), targetLog.Digest());
         Assert.InRange(link.SentBytes, 0, 8_000_000);
         await Own.StopMirrorAsync("far", deleteTopics: true);
     }
@@ -275,29 +275,29 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
         using var old = new OldBroker(clusters.Source.BootstrapServers);
         (string, string)[] compacted =
             [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")];
-        var (there, here) = await CreateAsync(name, compacted);
+        var (sourceLog, targetLog) = await CreateAsync(name, compacted);
         var first = BuildKeyedBatch(("a", "1"));
-        there.Append(first);
-        there.Append(BuildKeyedBatch(("z", "1")));
+        sourceLog.Append(first);
+        sourceLog.Append(BuildKeyedBatch(("z", "1")));
         await clusters.StartAsync(name, name, ("bootstrap.servers", old.Address));
         await clusters.WhenCaughtUpAsync(name);
         await clusters.PauseAsync(name);
 
         await Source.DeleteTopicAsync(name);
         await CreateAsync(name, compacted);
-        there.Append(value == "1" ? first : BuildKeyedBatch(("a", value)));
+        sourceLog.Append(value == "1" ? first : BuildKeyedBatch(("a", value)));
         Wait.Until(
             () =>
             {
-                there.Append(BuildKeyedBatch(("z", "1")));
-                return RecordBatchHeader.TryRead(there.Read(1)[0], out var header) == ErrorCode.None
+                sourceLog.Append(BuildKeyedBatch(("z", "1")));
+                return RecordBatchHeader.TryRead(sourceLog.Read(1)[0], out var header) == ErrorCode.None
                     && header.BaseOffset > 1;
             },
             () => "the source has removed the batch at offset 1");
         await Own.ResumeMirrorAsync(name);
 
         await (error is null ? clusters.WhenCaughtUpAsync(name) : clusters.WhenStoppedAsync(name, error));
-        Assert.Equal(error is null, here.Fetch(0).HighWatermark > 2);
+        Assert.Equal(error is null, targetLog.Fetch(0).HighWatermark > 2);
         await Own.StopMirrorAsync(name, deleteTopics: true);
     }
 
@@ -305,36 +305,36 @@ public sealed class MirroredRecordTests(TwoClusters clusters)
     public async Task Each_new_leader_goes_on_and_none_takes_our_producers_for_those_of_the_source()
     {
         const long Producer = 5;
-        await using var own = await MilenaTestBroker.StartAsync(
+        await using var target = await MilenaTestBroker.StartAsync(
             new() { Nodes = 3, Settings = Settings(("default.replication.factor", "3")) });
-        var (there, _) = await CreateAsync("led");
-        var admin = own.Client.Admin;
-        var here = new WireLog(own.BootstrapServers, "led");
-        there.Append(Batches.Plain(records: 10, timestampMs: Now));
-        there.Append(Batches.Plain(records: 10, timestampMs: Now));
+        var (sourceLog, _) = await CreateAsync("led");
+        var admin = target.Client.Admin;
+        var targetLog = new WireLog(target.BootstrapServers, "led");
+        sourceLog.Append(Batches.Plain(records: 10, timestampMs: Now));
+        sourceLog.Append(Batches.Plain(records: 10, timestampMs: Now));
         await Source.DeleteRecordsAsync(new TopicPartition("led", 0), 15);
-        there.Append(Batches.Idempotent(Producer, epoch: 0, sequence: 0, timestampMs: Now));
+        sourceLog.Append(Batches.Idempotent(Producer, epoch: 0, sequence: 0, timestampMs: Now));
         await admin.StartMirrorAsync("led", TwoClusters.SettingsOf(clusters.Source, "led"));
-        await own.WhenCopiedAsync("led", end: 21);
+        await target.WhenCopiedAsync("led", end: 21);
 
         var first = await KillLeaderAsync();
-        there.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now));
-        await own.WhenCopiedAsync("led", end: 22);
+        sourceLog.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now));
+        await target.WhenCopiedAsync("led", end: 22);
         await admin.SwitchMirrorAsync("led", ["led"], now: false, Wait.Timeout);
-        Assert.Equal(there.Digest(15), here.Digest(15));
+        Assert.Equal(sourceLog.Digest(15), targetLog.Digest(15));
         var batch = Batches.Idempotent(Producer, 0, sequence: 0, timestampMs: Now);
-        Assert.Equal(22, here.Append(batch));
+        Assert.Equal(22, targetLog.Append(batch));
 
         await admin.StopMirrorAsync("led");
-        await own.RestartAsync(first);
+        await target.RestartAsync(first);
         await KillLeaderAsync();
-        Assert.Equal(22, here.Append(batch));
-        Assert.Equal(23, here.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now)));
+        Assert.Equal(22, targetLog.Append(batch));
+        Assert.Equal(23, targetLog.Append(Batches.Idempotent(Producer, 0, sequence: 1, timestampMs: Now)));
 
         async Task<int> KillLeaderAsync()
         {
             var leader = (await admin.DescribeTopicAsync("led")).Partitions[0].Leader!.Value;
-            await own.KillAsync(leader);
+            await target.KillAsync(leader);
             return leader;
         }
     }

@@ -71,16 +71,16 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
             () => ReadKeyRecordsAsync(Source, topic, "hot"), records => !isCompacted || records.Count < 3);
         await BackUpAsync(topic);
         await WriteAsync(topic, random);
-        var places = new Dictionary<TopicPartition, CommittedOffset>();
+        var groupOffsets = new Dictionary<TopicPartition, CommittedOffset>();
         foreach (var (number, end) in await Source.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest))
         {
             var start = random.NextInt64(end.Offset!.Value + 1);
             await Source.Admin.DeleteRecordsAsync(new TopicPartition(topic, number), start);
-            places[new TopicPartition(topic, number)] = new CommittedOffset(
+            groupOffsets[new TopicPartition(topic, number)] = new CommittedOffset(
                 random.NextInt64(start, end.Offset.Value + 1), "note");
         }
 
-        (await Source.Admin.AlterGroupOffsetsAsync(topic, places)).ThrowIfFailed();
+        (await Source.Admin.AlterGroupOffsetsAsync(topic, groupOffsets)).ThrowIfFailed();
         await Source.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "cleanup.policy", policy);
         await clusters.Source.WaitForMetadataAsync(Wait.Token());
         await BackUpAsync(topic);
@@ -89,7 +89,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
 
         Assert.Equal(await DescribeAsync(Source, topic, isCompacted), await DescribeAsync(Own, topic, isCompacted));
         var restored = (await Own.Admin.ListGroupOffsetsAsync([topic]))[topic];
-        Assert.All(places, place => Assert.Equal(place.Value.Offset, restored[place.Key].Offset));
+        Assert.All(groupOffsets, place => Assert.Equal(place.Value.Offset, restored[place.Key].Offset));
         foreach (var key in Keys)
         {
             var version = (await Source.Keys.ReadLatestAsync<string, string>(topic, key)).Version;
@@ -127,7 +127,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         var transport = new WatchedTransport
         {
             Responded = (key, _) => key == ApiKey.RestoreRecords && Interlocked.Increment(ref responses) % 2 == 1
-                ? LoseAsync()
+                ? DropResponseAsync()
                 : Task.CompletedTask,
         };
         await using var client = MilenaClient.Connect(transport, cluster.BootstrapServers);
@@ -148,7 +148,7 @@ public sealed class RestoredKeyTests(TwoClusters clusters) : IDisposable
         Assert.Equal(expected, await DescribeAsync(cluster.Client, Topic));
 
         // The records are old, so the replicas forget their producer before the retry.
-        Task LoseAsync()
+        Task DropResponseAsync()
         {
             foreach (var node in cluster.RunningNodes())
             {

@@ -120,12 +120,12 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
     [Fact]
     public async Task Data_whose_tags_cannot_be_known_is_masked_whole_and_not_quoted()
     {
-        using var away = new SchemaRegistryClient(
+        using var unreachableRegistry = new SchemaRegistryClient(
             $"http://127.0.0.1:{Support.FreePorts.One()}", new SchemaRegistryOptions { Retries = 0 });
         var registry = new OneSchema(SchemaFormat.Json, """{"type":"object","additionalProperties":false}""");
         var data = """{"secret":1}"""u8.ToArray();
         foreach (var (asked, bytes) in new (ISchemaRegistry?, byte[])[]
-            { (away, data), (null, data), (registry, [0, 0, 0, 0, 8, .. data]), (registry, [0, 0, 0, 0, 7, .. data]) })
+            { (unreachableRegistry, data), (null, data), (registry, [0, 0, 0, 0, 8, .. data]), (registry, [0, 0, 0, 0, 7, .. data]) })
         {
             var value = (await ShowAsync(Tagged, asked, bytes, PartFormat.Text)).Value!;
             Assert.Equal("•••", value.Text);
@@ -183,7 +183,7 @@ public sealed class MaskTests(MilenaFixture milena) : IClassFixture<MilenaFixtur
             format,
             default);
 
-    /// <summary>Responds in the place of a registry that has the schema 7.</summary>
+    /// <summary>A fake schema registry that serves one schema, with id 7.</summary>
     /// <param name="path">The fields that the schema's metadata tags with PII; null for none.</param>
     private sealed class Registry(SchemaFormat format, string text, string? path) : HttpMessageHandler
     {

@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Operations.Tests.Records;
 
-/// <summary>A registry that knows the schema 7.</summary>
+/// <summary>A fake schema registry with one schema, which has id 7.</summary>
 internal sealed class OneSchema(SchemaFormat format, string text) : ISchemaRegistry
 {
     public RegisteredSchema Schema { get; } = new(7, null, "topic-value", 1, ParsedSchema.Parse(format, text));

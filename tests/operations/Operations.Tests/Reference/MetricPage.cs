@@ -87,8 +87,8 @@ internal static partial class MetricPage
             $"No section of {nameof(MetricPage)} has a prefix of the metric {metric}.");
 
     /// <summary>
-    /// A node serves a worker's instrument only after its first event. So a copy of each gets one, and is written as a
-    /// node would.
+    /// A node serves a Connect instrument only after its first measurement. So this records a zero on a copy of each
+    /// instrument, and renders the copies as a node would.
     /// </summary>
     private static string RenderConnectMetrics()
     {

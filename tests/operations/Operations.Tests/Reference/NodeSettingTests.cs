@@ -5,7 +5,7 @@ using Milena.Sql.Server;
 
 namespace Milena.Operations.Tests.Reference;
 
-/// <summary>Holds <c>NodeSettings.table</c> to the keys that a node reads, and to its defaults.</summary>
+/// <summary>Checks that <c>NodeSettings.table</c> matches the keys that a node reads, and their defaults.</summary>
 public sealed class NodeSettingTests
 {
     [Fact]
@@ -38,7 +38,7 @@ public sealed class NodeSettingTests
             Assert.Equal(Read(others), Read([.. others, $"{setting.Name}={setting.DefaultValue}"]));
         });
 
-    /// <summary>What a node makes of the settings, as text.</summary>
+    /// <summary>Loads a node's configuration from the settings, and renders it as text for comparison.</summary>
     private static string Read(string[] settings)
     {
         var commandLine = CommandLine.Parse(

@@ -16,7 +16,7 @@ internal sealed class ReferencePage
 
     public static string Code(string text) => $"`{text}`";
 
-    /// <summary>Keeps Markdown from taking signs in a text of the program for emphasis or HTML.</summary>
+    /// <summary>Escapes the characters that Markdown would interpret as emphasis, HTML or math.</summary>
     public static string Escape(string text) =>
         text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("*", @"\*", StringComparison.Ordinal)
             .Replace("<", @"\<", StringComparison.Ordinal)

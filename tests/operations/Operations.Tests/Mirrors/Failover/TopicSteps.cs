@@ -8,7 +8,7 @@ namespace Milena.Operations.Tests.Mirrors.Failover;
 /// <summary>The steps that change topics in the active cluster.</summary>
 internal sealed class TopicSteps(Deployment deployment, Writers writers)
 {
-    /// <summary>It keeps the cleaner away between the steps that ask for it.</summary>
+    /// <summary>Set to one hour, so that the log cleaner runs only during a compaction step.</summary>
     private const string CompactionLag = "min.compaction.lag.ms";
     private const string OneHourMs = "3600000";
 

@@ -10,8 +10,8 @@ using Milena.Testing;
 namespace Milena.Operations.Tests.Mirrors.Positions;
 
 /// <summary>
-/// Each test has one name for its mirror, its group and its input, which begins with 10 records. A paused topic stands
-/// for lag.
+/// Each test uses one name for its mirror, its group and its input topic, which starts with 10 records. Pausing a topic
+/// simulates mirror lag.
 /// </summary>
 [Collection(TwoClusters.Name)]
 public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
@@ -194,7 +194,7 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
             ],
             (await RunDrillAsync()).Positions);
 
-        // A tool that asks as consumers do gets the source's offset. That must not outlast the switch.
+        // A tool that fetches offsets like a consumer gets the source's offset. The cutover must revert that offset.
         await using var tool = Own.CreateConsumer<string, string>(_name);
         Assert.Equal(9, Assert.Single(await tool.CommittedAsync([Input], _timeout)).Value.Offset);
         await (lost?.KillAsync() ?? Task.CompletedTask);

@@ -26,8 +26,8 @@ public sealed class PositionRuleTests
             PositionRule.Choose(source, released, stored, new PartitionBounds(start, sharedEnd, hasFlowedBack)));
 
     /// <summary>
-    /// An application writes one result for each record, to any of three partitions, which lag by themselves.
-    /// Supervisors restart.
+    /// Simulates an application that writes one output record per input record, to any of three partitions that lag
+    /// independently. The mirror's supervisor restarts at random.
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]

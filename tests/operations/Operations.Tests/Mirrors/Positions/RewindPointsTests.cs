@@ -7,7 +7,7 @@ namespace Milena.Operations.Tests.Mirrors.Positions;
 public sealed class RewindPointsTests
 {
     /// <summary>
-    /// Each record goes from the input through a chain of repartition topics, whose readers lag by themselves.
+    /// Each record goes from the input through a chain of repartition topics, whose readers lag independently.
     /// </summary>
     [Theory]
     [InlineData(1)]

@@ -12,12 +12,12 @@ namespace Milena.Operations.Tests.Mirrors.Failover.Sites;
 /// A proxy between one mirror and its source. It holds back the records of chosen topics, while all other requests
 /// pass.
 /// </summary>
-/// <remarks>Disposing it loses the source for this mirror alone, so one Kafka can serve many runs.</remarks>
+/// <remarks>Disposing it disconnects only this mirror from the source, so many runs can share one Kafka.</remarks>
 internal sealed class SourceLink : IDisposable
 {
     /// <summary>
     /// The source responds at once while it has records. Without a delay, a mirror that gets none of them would fetch
-    /// without rest.
+    /// in a busy loop.
     /// </summary>
     private static readonly TimeSpan Latency = TimeSpan.FromMilliseconds(100);
 
