@@ -23,7 +23,7 @@ public sealed class ServiceNode : IAsyncDisposable
         // Tests write records with old timestamps, and read them later.
         $"log.retention.check.interval.ms={int.MaxValue}",
         $"{NodeKeys.DiskReserve}=0",
-        // The first statement waits for the start of SQL and of the worker.
+        // The first statement has to wait until the SQL server and the Connect worker have started.
         "ksql.server.command.response.timeout.ms=60000",
         "ksql.connect.request.timeout.ms=60000",
     ];

@@ -12,7 +12,10 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests;
 
-/// <summary>No service takes a round trip for each record, also where a commit outlasts its interval.</summary>
+/// <summary>
+/// Verifies that services batch records over a slow network link, even when a commit takes longer than the commit
+/// interval. The <c>Far</c> client uses the slow link, and the <c>Near</c> client bypasses it.
+/// </summary>
 [Trait("Set", "Full")]
 public sealed class SlowLinkTests : IAsyncLifetime
 {
@@ -78,7 +81,7 @@ public sealed class SlowLinkTests : IAsyncLifetime
             $"connect apply source --set connector.class=FileStreamSource --set topic=output --set 'file={source}' {AsText} "
                 + "--set batch.size=1 --set transaction.boundary=interval");
         Assert.Equal(DistantBroker.Values, await _broker.ReadAsync("output"));
-        AssertShared(exactlyOnce == "enabled" ? ApiKey.EndTxn : ApiKey.Produce);
+        AssertRecordsShareRequests(exactlyOnce == "enabled" ? ApiKey.EndTxn : ApiKey.Produce);
 
         await commands.SucceedAsync(
             $"connect apply sink --set connector.class=FileStreamSink --set topics=output --set 'file={sink}' {AsText} "
@@ -87,10 +90,10 @@ public sealed class SlowLinkTests : IAsyncLifetime
             _broker.Cluster.NextChange,
             () => _broker.Near.Admin.ListGroupOffsetsAsync("connect-sink"),
             offsets => offsets.Values.Sum(committed => committed.Offset) >= DistantBroker.Records);
-        AssertShared(ApiKey.OffsetCommit);
+        AssertRecordsShareRequests(ApiKey.OffsetCommit);
 
         // The tasks take one record at a time, so the machine's speed decides how many share a request.
-        void AssertShared(ApiKey key) => Assert.InRange(_broker.Link.CountRequests(key), 1, DistantBroker.Records / 2);
+        void AssertRecordsShareRequests(ApiKey key) => Assert.InRange(_broker.Link.CountRequests(key), 1, DistantBroker.Records / 2);
     }
 
     [Fact]

@@ -3,8 +3,8 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// What a node makes of a listener without a host, on a machine of its own: a namespace with a host name and nothing
-/// but a loopback interface.
+/// Tests how a node handles a listener without a host. The node runs in Linux namespaces that have their own host name
+/// and only a loopback interface.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class AddressTests : IDisposable
@@ -32,11 +32,11 @@ public sealed class AddressTests : IDisposable
         _node.AwaitOutput("kcat -b");
         Assert.Contains($"kcat -b kafka1.example.com:{Port}", _node.Greeting, StringComparison.Ordinal);
 
-        string[] beside = ["--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials"];
+        string[] nsenterArguments = ["--target", $"{_node.ProcessId}", "--user", "--net", "--preserve-credentials"];
         Assert.All(
             ["127.0.0.1", "::1"],
             (string address) => ExternalProgram.Run(
-                "nsenter", [.. beside, "bash", "-c", $"exec 3<>/dev/tcp/{address}/{Port}"]).EnsureSuccess());
+                "nsenter", [.. nsenterArguments, "bash", "-c", $"exec 3<>/dev/tcp/{address}/{Port}"]).EnsureSuccess());
     }
 
     public void Dispose() => _node.Dispose();

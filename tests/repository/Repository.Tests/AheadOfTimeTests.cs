@@ -2,7 +2,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The compiler that makes release builds start faster.</summary>
+/// <summary>Tests the build setup of Crossgen2, the ReadyToRun compiler used for release builds.</summary>
 [Collection(BuildScript.Collection)]
 public sealed class AheadOfTimeTests
 {

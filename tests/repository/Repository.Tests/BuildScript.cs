@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Runs build.ps1 in the PowerShell of <c>.config/dotnet-tools.json</c>, which it restores.</summary>
+/// <summary>Restores the PowerShell tool from <c>.config/dotnet-tools.json</c>, and runs build.ps1 with it.</summary>
 internal static class BuildScript
 {
     /// <summary>
@@ -29,8 +29,8 @@ internal static class BuildScript
         public string Text => string.Join('\n', Output);
     }
 
-    /// <param name="arguments">What is typed after the script's name, within PowerShell.</param>
-    /// <param name="script">A copy in another folder, which is then the one that it works in.</param>
+    /// <param name="arguments">The script's arguments, in PowerShell syntax.</param>
+    /// <param name="script">A copy of the script to run instead. The copy operates on its own folder.</param>
     public static Task<Result> RunAsync(string arguments, string? script = null) =>
         StartAsync(
             "dotnet",
@@ -41,7 +41,7 @@ internal static class BuildScript
             $"& '{script ?? File}' {arguments}; exit $LASTEXITCODE");
 
     /// <summary>
-    /// As <see cref="RunAsync"/> for each call in turn, in one PowerShell: its start takes longer than most calls.
+    /// Runs the calls in order in a single PowerShell process, because starting PowerShell takes longer than most calls.
     /// </summary>
     public static async Task<Result[]> RunEachAsync(IReadOnlyCollection<string> calls, string? script = null)
     {

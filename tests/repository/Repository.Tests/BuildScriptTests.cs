@@ -23,7 +23,7 @@ public sealed class BuildScriptTests
         ("build -target:Rebuild -o here", "dotnet build Cluster.sln -c Release -o here -target:Rebuild"),
     ];
 
-    /// <summary>The calls that change nothing, by their arguments. They share one PowerShell.</summary>
+    /// <summary>The results of the calls without side effects, keyed by arguments. They run in one process.</summary>
     private static readonly Lazy<Task<Dictionary<string, BuildScript.Result>>> Harmless = new(async () =>
     {
         string[] calls = ["", "help", "biuld", .. DryRuns.Select(run => $"{run.Arguments} -DryRun")];
@@ -67,8 +67,8 @@ public sealed class BuildScriptTests
         copy.AddFile("tests/benchmarks/Benchmarks/Benchmarks.csproj");
         copy.AddFile("bin/dotnet", "#!/bin/sh\nprintf '[%s]\\n' \"$@\"\nexit 3\n");
         copy.AddFile("bin/pwsh", $"#!/bin/sh\nexec \"$REAL_DOTNET\" '{BuildScript.PowerShell}' \"$@\"\n");
-        // Copies are run: a child that another test starts meanwhile may hold open what this process has written, and
-        // it could not be run.
+        // Replace the scripts with copies first. A child process started by a parallel test can inherit this process's
+        // write handle, and Linux refuses to execute a file that is open for writing.
         const string Setup = """
             cd "${0%/*}"
             for file in build.ps1 bin/*; do cp "$file" copy; chmod +x copy; mv -f copy "$file"; done
@@ -113,8 +113,8 @@ public sealed class BuildScriptTests
     {
         using var copy = new ScriptCopy();
         string[] built = ["src/A/bin/Release/a.dll", "src/A/obj/a.json", "tests/A.Tests/bin/a.dll", "out/milena/a.dll"];
-        string[] written = ["src/A/A.cs", "tests/A.Tests/bin.cs", "data/00000000000000000000.log"];
-        Array.ForEach([.. built, .. written], copy.AddFile);
+        string[] userFiles = ["src/A/A.cs", "tests/A.Tests/bin.cs", "data/00000000000000000000.log"];
+        Array.ForEach([.. built, .. userFiles], copy.AddFile);
 
         var harmless =
             await BuildScript.RunEachAsync(["clean -DryRun", "clean -Dry:true", "clean --only-some"], copy.Script);
@@ -129,7 +129,7 @@ public sealed class BuildScriptTests
         var result = await BuildScript.RunAsync("clean", copy.Script);
         Assert.Equal(("", 0), (result.Error, result.ExitCode));
         Assert.All(built, file => Assert.False(copy.Has(file), file));
-        Assert.All(written, file => Assert.True(copy.Has(file), file));
+        Assert.All(userFiles, file => Assert.True(copy.Has(file), file));
     }
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class BuildScriptTests
                 $"publish -Configuration {Checkout.Configuration} -Output {folder.FullName} --no-build");
             Assert.True(result.ExitCode == 0, result.Text + result.Error);
             var program = Path.GetFileName(NodeProcess.Program);
-            // Compiled ahead of time where the build was.
+            // Identical assemblies show that publishing keeps any ahead-of-time compilation of the build.
             var built = Checkout.PathOf("src", "Node", "bin", Checkout.Configuration, "net10.0");
             Assert.Equal(
                 File.ReadAllBytes(Path.Combine(built, "milena.dll")),

@@ -20,10 +20,10 @@ internal static class CSharpProgram
         global using System.Threading.Tasks;
         """;
 
-    /// <summary>The process has one console.</summary>
+    /// <summary>Serializes runs, because redirecting the console affects the whole process.</summary>
     private static readonly SemaphoreSlim ConsoleInUse = new(1);
 
-    /// <returns>What it wrote to the console.</returns>
+    /// <returns>The program's console output.</returns>
     public static async Task<string> RunAsync(string source)
     {
         var entryPoint = Compile(source).EntryPoint!;

@@ -5,11 +5,11 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Runs the services of a compose file, as Docker's own program understands it.</summary>
+/// <summary>Runs the services of a compose file, which is parsed with <c>docker-compose config</c>.</summary>
 internal static class ComposeFile
 {
-    /// <summary>Starts all services. Those that others depend on run to their end first.</summary>
-    /// <returns>The containers that run, by their services.</returns>
+    /// <summary>Runs the setup services that others wait for to completion, then starts the other services.</summary>
+    /// <returns>The running containers, keyed by service name.</returns>
     public static Dictionary<string, RunningProgram> Up(ContainerHost host, string path)
     {
         var services = Read(path);
@@ -23,13 +23,13 @@ internal static class ComposeFile
             }
         }
 
-        var first = services.SelectMany(service => service.Value!["depends_on"]?.AsObject() ?? [])
+        var setupServices = services.SelectMany(service => service.Value!["depends_on"]?.AsObject() ?? [])
             .Where(need => (string?)need.Value!["condition"] == "service_completed_successfully")
             .Select(need => need.Key)
             .Distinct()
             .ToList();
-        first.ForEach(name => Complete(host, path, name));
-        return services.Where(service => !first.Contains(service.Key))
+        setupServices.ForEach(name => Complete(host, path, name));
+        return services.Where(service => !setupServices.Contains(service.Key))
             .ToDictionary(
                 service => service.Key, service => host.Start(CreateContainerSpec(host, service.Key, service.Value!)));
     }
@@ -44,8 +44,8 @@ internal static class ComposeFile
     public static JsonObject Read(string path)
     {
         DeploymentTools.Need("docker-compose");
-        // Kafka's examples take their image from this variable. Its output is a compose file again, in which $$ stands
-        // for $.
+        // Kafka's examples read their image name from IMAGE. The output of "config" is itself a compose file, so it
+        // escapes $ as $$.
         var json = Clients.Run(
             "env", null, ["IMAGE=milena", "docker-compose", "-f", path, "config", "--format", "json"]);
         return JsonNode.Parse(json.Replace("$$", "$", StringComparison.Ordinal))!["services"]!.AsObject();

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The compose files, Milena's own and Kafka's examples, in containers of the image.</summary>
+/// <summary>Runs Milena's compose files and Kafka's example compose files with the Milena image.</summary>
 [Trait("Set", "Full")]
 public sealed class ComposeTests
 {

@@ -5,12 +5,12 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// The outside client that is always there, since it comes as a package: tells whether a node serves clients.
+/// Checks that a node serves clients, using Confluent.Kafka. As a NuGet package, this client is always available.
 /// </summary>
 internal static class ConfluentClient
 {
-    // Left to itself, the package takes a librdkafka of the system's, which may be years older, where the first of its
-    // own builds wants a libsasl2 that is missing. (Conformance.Client does the same.)
+    // The package's default librdkafka build needs libsasl2. If that is missing, the package falls back to the system's
+    // librdkafka, which may be years older. Load the bundled CentOS build instead, as Conformance.Client does.
     static ConfluentClient()
     {
         var native = Path.Combine(AppContext.BaseDirectory, "runtimes", "linux-x64", "native");
@@ -26,7 +26,7 @@ internal static class ConfluentClient
     }
 
     /// <summary>
-    /// The version of the native library in use. Asking for it makes sure that it is the package's own.
+    /// The version of the loaded librdkafka. Reading it runs the static constructor, which selects the bundled library.
     /// </summary>
     public static string NativeVersion => Library.VersionString;
 

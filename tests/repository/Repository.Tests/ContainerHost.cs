@@ -19,8 +19,8 @@ internal sealed record ContainerSpec(string Name)
 }
 
 /// <summary>
-/// A machine with containers, made of Linux's namespaces and without an engine. Each container has its own files,
-/// processes, name and address. Their network leads nowhere else, so they have the ports that their files name.
+/// Simulates a container host with Linux namespaces, without a container engine. Each container has its own files,
+/// processes, host name and IP address. The network is isolated, so containers can use their configured fixed ports.
 /// </summary>
 internal sealed class ContainerHost : IDisposable
 {
@@ -61,7 +61,7 @@ internal sealed class ContainerHost : IDisposable
 
     private string Hosts => Path.Combine(Folder, "hosts");
 
-    /// <summary>Gives a container its address, at which the others find it by any of these names.</summary>
+    /// <summary>Attaches a container to the network, and registers its name and aliases in the hosts file.</summary>
     public void Connect(string name, params string[] aliases)
     {
         var address = $"10.99.0.{_known.Count + 2}";
@@ -76,7 +76,7 @@ internal sealed class ContainerHost : IDisposable
             """);
     }
 
-    /// <summary>Leads a port of the machine to one of a container.</summary>
+    /// <summary>Forwards a host port to a container port.</summary>
     public void Publish(int port, string container, int target)
     {
         Clients.Need("socat", "apt-get install socat");
@@ -84,7 +84,7 @@ internal sealed class ContainerHost : IDisposable
     }
 
     /// <summary>
-    /// A named volume. As in Docker, an empty one gets the owner of the image's folder that it covers.
+    /// Returns a named volume. As in Docker, an empty volume inherits the owner of its mount point in the image.
     /// </summary>
     public Mount Volume(string name, string target)
     {
@@ -97,7 +97,7 @@ internal sealed class ContainerHost : IDisposable
         return new Mount(volume.FullName, target);
     }
 
-    /// <summary>Starts a new container, also where one of that name has run before.</summary>
+    /// <summary>Starts a fresh container, even if a container with the same name has run before.</summary>
     public RunningProgram Start(ContainerSpec container)
     {
         var root = Path.Combine(Folder, $"root-{_programs.Count}");
@@ -118,7 +118,7 @@ internal sealed class ContainerHost : IDisposable
         return container.WaitForExit();
     }
 
-    /// <summary>Starts a program of the machine.</summary>
+    /// <summary>Starts a program on the host, outside any container.</summary>
     public RunningProgram Start(params string[] command) => TrackForDisposal(new RunningProgram(OnMachine(command)));
 
     /// <summary>Runs commands on the machine, which has <c>milena</c> on its path.</summary>
@@ -132,6 +132,7 @@ internal sealed class ContainerHost : IDisposable
 
         bool Succeeds()
         {
+            // After a failure, "! sleep 1" delays the next attempt and keeps the exit code nonzero.
             using var attempt =
                 new RunningProgram(OnMachine("bash", "-c", $"( set -eo pipefail; {script} ); [ $? = 0 ] || ! sleep 1"));
             var code = attempt.WaitForExit();
@@ -152,7 +153,7 @@ internal sealed class ContainerHost : IDisposable
         $"PATH={Path.GetDirectoryName(NodeProcess.Program)}:{Environment.GetEnvironmentVariable("PATH")}", .. command,
     ];
 
-    /// <returns>The id of a process that holds the network, and that ends with the tests' process.</returns>
+    /// <returns>The ID of a process that keeps the new network namespace alive. It exits with the test process.</returns>
     private string NewNetwork()
     {
         var holder = TrackForDisposal(new RunningProgram("unshare", "--net", "sh", "-c", "echo network; exec cat"));

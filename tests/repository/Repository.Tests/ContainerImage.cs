@@ -6,11 +6,11 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// The last stage of the Dockerfile, carried out into a folder. The tests' own build stands in for the first stage.
+/// Builds the last stage of the Dockerfile into a folder. The existing build output replaces the first stage.
 /// </summary>
 internal sealed class ContainerImage
 {
-    /// <summary>The user that Microsoft's base images have.</summary>
+    /// <summary>The UID of the non-root user in Microsoft's base images.</summary>
     public const string AppUser = "1654";
 
     public ContainerImage(string folder)
@@ -18,9 +18,8 @@ internal sealed class ContainerImage
         Root = Directory.CreateDirectory(folder).FullName;
         RunShell("mkdir -p etc usr/local/bin && mkdir -m 1777 tmp");
         var lines = File.ReadAllLines(Checkout.PathOf("deploy", "image", "Dockerfile"));
-        foreach (var line in lines[(Array.FindLastIndex(
-            lines, line => line.StartsWith("FROM ", StringComparison.Ordinal))
-            + 1)..])
+        var lastStageStart = Array.FindLastIndex(lines, line => line.StartsWith("FROM ", StringComparison.Ordinal)) + 1;
+        foreach (var line in lines[lastStageStart..])
         {
             RunInstruction(line);
         }
@@ -62,7 +61,7 @@ internal sealed class ContainerImage
             case [""] or ["#", ..] or ["EXPOSE", ..] or ["VOLUME", _]:
                 break;
             case ["COPY", "--from=build", _, var target]:
-                // Links spare the copy where both are on one file system.
+                // Use hard links if source and target are on the same file system, and copy otherwise.
                 RunShell(
                     """mkdir -p ".$2" && { cp -al "$1/." ".$2" || cp -a "$1/." ".$2"; }""",
                     Path.GetDirectoryName(NodeProcess.Program)!,

@@ -1,6 +1,6 @@
 namespace Milena.Repository.Tests;
 
-/// <summary>Programs that Debian does not have. Their tests are skipped without them, also in CI.</summary>
+/// <summary>Skips tests, even in CI, when a required tool that Debian does not package is missing.</summary>
 internal static class DeploymentTools
 {
     public static void Need(params string[] programs)

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The paths in <c>deploy</c> that the pages of releases name. Users have them in their own scripts.</summary>
+/// <summary>Verifies that the <c>deploy</c> paths documented in earlier releases still work in users' scripts.</summary>
 [Collection(BuildScript.Collection)]
 public sealed class DocumentedPathTests : IDisposable
 {

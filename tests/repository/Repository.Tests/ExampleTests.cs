@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The configurations and the unit that users copy.</summary>
+/// <summary>Tests the example configuration files and the systemd unit.</summary>
 [Trait("Set", "Full")]
 public sealed partial class ExampleTests
 {

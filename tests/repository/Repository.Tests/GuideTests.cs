@@ -11,7 +11,7 @@ public sealed class GuideTests(SharedReader shared)
 {
     private static readonly Page Start = Page.Guide("start");
 
-    /// <summary>What each line of the tour must print, by what the page says about the line.</summary>
+    /// <summary>The output assertion for each command of the guide's kcat tour, keyed by the command's comment.</summary>
     private static readonly Dictionary<string, Action<string>> Tour = new()
     {
         ["produce: the topic is made on the way"] = output => Assert.Equal("", output),

@@ -4,8 +4,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// Runs several guides on one <c>milena demo</c>, where an example fails if the demo or another guide has taken its
-/// names.
+/// Runs several guides against one <c>milena demo</c> node, to detect name collisions among the guides and the demo.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class GuidesOnDemoTests

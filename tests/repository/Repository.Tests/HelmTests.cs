@@ -88,12 +88,13 @@ public sealed class HelmTests
             ingress: { className: nginx, tlsSecret: web, annotations: { a: true }, hosts: { console: c.example.com, registry: r.example.com } }
             """);
 
-        var set =
+        // Act as the kubelet: give each pod its DNS names, publish the node ports, and start the pods.
+        var statefulSet =
             JsonNode.Parse(host.Run($"{Api}/apis/apps/v1/namespaces/default/statefulsets/streams-nodes"))!["spec"]!;
-        var pod = set["template"]!["spec"]!;
-        var names = Enumerable.Range(0, (int)set["replicas"]!).Select(number => $"streams-nodes-{number}").ToList();
+        var pod = statefulSet["template"]!["spec"]!;
+        var names = Enumerable.Range(0, (int)statefulSet["replicas"]!).Select(number => $"streams-nodes-{number}").ToList();
         names.ForEach(
-            name => host.Connect(name, $"{name}.{set["serviceName"]}", $"{name}.{set["serviceName"]}.default.svc"));
+            name => host.Connect(name, $"{name}.{statefulSet["serviceName"]}", $"{name}.{statefulSet["serviceName"]}.default.svc"));
         foreach (var service in JsonNode.Parse(
             host.Run($"{Api}/api/v1/namespaces/default/services"))!["items"]!.AsArray()
             .Select(node => node!["spec"]!).Where(spec => (string?)spec["type"] == "NodePort"))
@@ -114,8 +115,7 @@ public sealed class HelmTests
         host.Await($"echo hello | {kcat} -t probe -P");
         Assert.Equal("hello\n", host.Run($"{kcat} -t probe -C -c 1 -q"));
 
-        // The hook before a stop, which shares the pod's network, returns as soon as the others can do without the
-        // node.
+        // The preStop hook runs in the pod's network. It returns as soon as the cluster can tolerate losing the node.
         var hook = pod["containers"]![0]!["lifecycle"]!["preStop"]!["exec"]!["command"]!;
         Assert.Equal(
             0,

@@ -98,6 +98,7 @@ public sealed class ImageTests : IDisposable
         Assert.Contains("Milena.Node: This node has stopped", first.Text, StringComparison.Ordinal);
         Assert.DoesNotMatch(@" Milena\.(?!Node)\w+: ", first.Text);
 
+        // A new container on the same volume keeps the records and the original cluster ID.
         broker.Variables["CLUSTER_ID"] = "another";
         var second = host.Start(broker);
         second.AwaitOutput("was bootstrapped as MkU3OEVBNTcwNTJENDM2Qk");
@@ -150,7 +151,7 @@ public sealed class ImageTests : IDisposable
         Assert.All(nodes, node => Assert.DoesNotContain("Kafka Server started", node.Text, StringComparison.Ordinal));
     }
 
-    /// <summary>As in a container, the script's own process becomes the node's, and gets the signals.</summary>
+    /// <summary>Runs the image's start script. The node replaces the script's process and receives its signals.</summary>
     private NodeProcess Start(string[] arguments, params (string Name, string Value)[] variables)
     {
         var node = new NodeProcess(_folder.FullName) { WorkingDirectory = _folder.FullName };

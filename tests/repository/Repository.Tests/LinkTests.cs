@@ -50,7 +50,7 @@ public sealed partial class LinkTests
             : Path.Exists(target);
     }
 
-    /// <summary>As GitHub makes them of headings: small letters, no punctuation, and a hyphen for each space.</summary>
+    /// <summary>Derives anchors from headings as GitHub does: lowercase, no punctuation, hyphens for spaces.</summary>
     private static IEnumerable<string> ListAnchors(string page) => Heading().Matches(ReadProse(page))
         .Select(heading => Punctuation().Replace(heading.Groups[1].Value.ToLowerInvariant(), "").Replace(' ', '-'));
 
@@ -61,7 +61,7 @@ public sealed partial class LinkTests
         .Where(below => Path.GetFileName(below) is not ("bin" or "obj" or "node_modules"))
         .SelectMany(PagesBelow).Concat(Directory.EnumerateFiles(folder, "*.md"));
 
-    // A colon belongs to an address with a scheme, which is not checked.
+    // Matches "](path#anchor)". Excluding colons from the path skips absolute URLs.
     [GeneratedRegex(@"\]\((?<path>[^)#:\s]*)(#(?<anchor>[^)\s]+))?\)")]
     private static partial Regex Link();
 

@@ -7,7 +7,7 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// What a node tells an operator who did not write it: enough when something is wrong, and little when all is well.
+/// Verifies that a node's log explains failures to an operator and stays quiet during normal operation.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class LogTests
@@ -62,11 +62,11 @@ public sealed partial class LogTests
                 Assert.Equal("Information", line.GetProperty("level").GetString());
                 Assert.StartsWith("Milena.", line.GetProperty("category").GetString(), StringComparison.Ordinal);
             });
-            var began = Assert.Single(
+            var emptyDirectoryEntry = Assert.Single(
                 lines,
                 line => line.GetProperty("message").GetString()!.Contains("held no data", StringComparison.Ordinal));
-            Assert.Equal(data, began.GetProperty("fields").GetProperty("Directory").GetString());
-            Assert.Contains(data, began.GetProperty("message").GetString(), StringComparison.Ordinal);
+            Assert.Equal(data, emptyDirectoryEntry.GetProperty("fields").GetProperty("Directory").GetString());
+            Assert.Contains(data, emptyDirectoryEntry.GetProperty("message").GetString(), StringComparison.Ordinal);
         }
         finally
         {
@@ -80,13 +80,13 @@ public sealed partial class LogTests
         var data = Directory.CreateTempSubdirectory("milena-full-");
         try
         {
-            string[] ownMounts =
+            string[] unshareArguments =
             [
                 "--user", "--map-root-user", "--mount", "sh", "-c",
                 "mount -t tmpfs -o size=12m tmpfs \"$0\" && exec \"$@\"", data.FullName
             ];
-            Skip.If(!CanRun("unshare", [.. ownMounts, "true"]), "Mounts in a namespace are not permitted here.");
-            using var node = new NodeProcess(data.FullName) { Launcher = ["unshare", .. ownMounts] };
+            Skip.If(!CanRun("unshare", [.. unshareArguments, "true"]), "Mounts in a namespace are not permitted here.");
+            using var node = new NodeProcess(data.FullName) { Launcher = ["unshare", .. unshareArguments] };
             node.Start();
             using (var client = new WireClient("127.0.0.1", node.Port))
             {
@@ -128,7 +128,7 @@ public sealed partial class LogTests
             ],
         }) as ProduceResponse)?.Responses[0].PartitionResponses[0].ErrorCode;
 
-    /// <summary>Its lines above information, and those of stack traces.</summary>
+    /// <summary>Returns the log lines of level Warning or higher, and all stack trace lines.</summary>
     private static IEnumerable<string> GetFailureLines(NodeProcess node) =>
         node.Output.Split('\n').Where(line => Failure().IsMatch(line));
 

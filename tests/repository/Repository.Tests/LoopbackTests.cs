@@ -25,15 +25,15 @@ public sealed class LoopbackTests : IDisposable
     {
         Skip.IfNot(hasIPv6 || TestProfile.IsNightly, "It starts another node.");
         var setup = hasIPv6 ? "ip address show lo | grep -q ::1" : "echo 1 > /proc/sys/net/ipv6/conf/lo/disable_ipv6";
-        string[] machine =
+        string[] unshareArguments =
             ["--user", "--map-root-user", "--net", "sh", "-c", $"ip link set lo up && {setup} && exec \"$@\"", "sh"];
         Skip.If(
-            !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. machine, "true"]).ExitCode != 0,
+            !OperatingSystem.IsLinux() || ExternalProgram.Run("unshare", [.. unshareArguments, "true"]).ExitCode != 0,
             "Namespaces with IPv6 are not permitted here.");
         _node.Variables.Clear();
         _node.StartCommand(
         [
-            "unshare", .. machine, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{Metrics}",
+            "unshare", .. unshareArguments, "milena", "start", "--data", _node.Data, "--metrics-listen", $"localhost:{Metrics}",
         ]);
 
         string[] hosts = hasIPv6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];

@@ -35,58 +35,61 @@ public sealed class MirrorGuideTests
             "offsets.topic.num.partitions=1",
             "transaction.state.log.replication.factor=1",
             "transaction.state.log.min.isr=1");
-        using var next = new ReaderOfGuide(services: ["registry", "connect"]);
-        var unread = Guides.SelectMany(guide => guide.Blocks).ToHashSet();
-        Run(next, """
+        using var target = new ReaderOfGuide(services: ["registry", "connect"]);
+        var blocksNotRun = Guides.SelectMany(guide => guide.Blocks).ToHashSet();
+        Run(target, """
             kafka-topics.sh --bootstrap-server kafka:9092 --create --topic preorders --partitions 1
             seq 150 | kafka-console-producer.sh --bootstrap-server kafka:9092 --topic preorders
             milena topic create refunds --server kafka:9092
             kafka-console-consumer.sh --bootstrap-server kafka:9092 --topic preorders --group billing --from-beginning --max-messages 40
             """);
 
-        Assert.Contains("It takes preorders, refunds.", RunGuideBlock(next, "start old"), StringComparison.Ordinal);
-        WaitForStatus(next, "old", @"(?s)health\W+in sync.*refunds");
-        Assert.Matches(@"preorders\s+following\s+in sync\s+0\s", RunGuideBlock(next, "milena mirror status old"));
-        var responses = RunGuideBlock(next, "for cluster in").Split("== ", StringSplitOptions.RemoveEmptyEntries);
+        // Migration: mirror Kafka, compare both clusters, move the consumers, and cut over.
+        Assert.Contains("It takes preorders, refunds.", RunGuideBlock(target, "start old"), StringComparison.Ordinal);
+        WaitForStatus(target, "old", @"(?s)health\W+in sync.*refunds");
+        Assert.Matches(@"preorders\s+following\s+in sync\s+0\s", RunGuideBlock(target, "milena mirror status old"));
+        var responses = RunGuideBlock(target, "for cluster in").Split("== ", StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2, responses.Length);
         Assert.All(
             responses,
             response => Assert.Matches(@"(?s)preorders:0:150\n.*billing\s+preorders\s+0\s+40\s+150\s", response));
         Assert.Single(responses.Select(response => Regex.Match(response, "[0-9a-f]{64}").Value).Distinct());
 
-        var moved = RunGuideBlock(next, "--state");
+        var moved = RunGuideBlock(target, "--state");
         Assert.Contains("Empty", moved, StringComparison.Ordinal);
         Assert.EndsWith(Lines(41, 10), moved, StringComparison.Ordinal);
-        Assert.EndsWith("preorders:0:151\n", RunGuideBlock(next, "switch old preorders"), StringComparison.Ordinal);
+        Assert.EndsWith("preorders:0:151\n", RunGuideBlock(target, "switch old preorders"), StringComparison.Ordinal);
 
-        RunGuideBlock(next, "back old preorders\n");
-        RunGuideBlock(next, "--finish");
+        // Failback to Kafka.
+        RunGuideBlock(target, "back old preorders\n");
+        RunGuideBlock(target, "--finish");
         Assert.Matches(
             @"(?s)preorders:0:151\n.*billing\s+preorders\s+0\s+50\s+151\s",
-            RunGuideBlock(next, "as in the new cluster"));
+            RunGuideBlock(target, "as in the new cluster"));
 
-        Assert.Contains("Stopped the mirror 'old'.", RunGuideBlock(next, "stop old"), StringComparison.Ordinal);
+        Assert.Contains("Stopped the mirror 'old'.", RunGuideBlock(target, "stop old"), StringComparison.Ordinal);
 
-        using var second = new ReaderOfGuide(services: ["registry", "connect"]);
-        RunGuideBlock(second, "start first");
-        WaitForStatus(second, "first", @"(?s)health\W+in sync.*refunds");
-        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(second, "drill first"));
+        // Failover: a second site mirrors Kafka, and takes over after Kafka stops.
+        using var secondSite = new ReaderOfGuide(services: ["registry", "connect"]);
+        RunGuideBlock(secondSite, "start first");
+        WaitForStatus(secondSite, "first", @"(?s)health\W+in sync.*refunds");
+        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(secondSite, "drill first"));
         kafka.Stop();
         Wait.Until(
-            () => Run(second, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal),
+            () => Run(secondSite, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal),
             () => "an alert");
-        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(second, "--now"));
-        Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(second, """
+        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(secondSite, "--now"));
+        Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(secondSite, """
             echo 'at the second site' | kafka-console-producer.sh --bootstrap-server milena:9092 --topic preorders
             kafka-console-consumer.sh --bootstrap-server milena:9092 --topic preorders --group billing --max-messages 102
             """));
-        Assert.Empty(unread);
+        Assert.Empty(blocksNotRun);
 
         string RunGuideBlock(ReaderOfGuide reader, string mark)
         {
             var block = Assert.Single(
                 Guides.SelectMany(guide => guide.Blocks), block => block.Text.Contains(mark, StringComparison.Ordinal));
-            unread.Remove(block);
+            blocksNotRun.Remove(block);
             return Run(reader, block.Text);
         }
 

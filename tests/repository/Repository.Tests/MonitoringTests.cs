@@ -48,14 +48,14 @@ public sealed partial class MonitoringTests : IDisposable
         var port = await StartPrometheusAsync(metrics);
         foreach (var expression in ReadExpressions())
         {
-            // "up" and what the dashboard fills in are Prometheus' own.
+            // The pattern skips "up" and dashboard variables, which do not come from the node.
             Assert.All(Name().Matches(expression).Select(match => match.Value), name => Assert.Contains(name, names));
             var response =
                 await RequestAsync(port, expression.Replace("$__rate_interval", "1m", StringComparison.Ordinal));
             Assert.True(response.GetProperty("status").GetString() == "success", $"{expression}: {response}");
         }
 
-        // Collected by Prometheus too, and not only written.
+        // Verify that Prometheus actually scrapes the metrics.
         Wait.Until(
             () => RequestAsync(port, "kafka_topic_partition_current_offset{topic=\"orders\"}")
                 .GetAwaiter()
@@ -97,7 +97,7 @@ public sealed partial class MonitoringTests : IDisposable
     }
 
     /// <summary>
-    /// Starts it with the repository's own configuration, which collects from one node here, and more often.
+    /// Starts Prometheus with the repository's configuration, changed to scrape one node every second. Returns its port.
     /// </summary>
     private async Task<int> StartPrometheusAsync(int metrics)
     {

@@ -3,11 +3,11 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>What nodes that some other command started say of themselves over HTTP.</summary>
+/// <summary>Queries the health endpoint of a node that was started by an external command.</summary>
 internal static class NodeHealth
 {
-    /// <summary>Asks until the node takes clients.</summary>
-    /// <param name="port">Of its <c>--metrics-listen</c>, on this machine.</param>
+    /// <summary>Polls until the node is ready to serve clients.</summary>
+    /// <param name="port">The node's <c>--metrics-listen</c> port on loopback.</param>
     public static async Task ReadyAsync(int port)
     {
         using var client = new HttpClient();

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>What a node measures of its certificates and its HTTP services.</summary>
+/// <summary>Tests a node's metrics for certificates and HTTP services.</summary>
 [Trait("Set", "Full")]
 public sealed class NodeMetricsTests
 {
@@ -29,7 +29,7 @@ public sealed class NodeMetricsTests
         Assert.True(registered.IsSuccessStatusCode);
         using var missing = await http.GetAsync(new Uri($"http://127.0.0.1:{registry}/subjects/letters/versions"));
 
-        // A request is counted when its response has left.
+        // Poll, because a request is counted only after its response has been sent.
         var page = "";
         Wait.Until(
             () =>
@@ -47,7 +47,7 @@ public sealed class NodeMetricsTests
             "\nkafka_schema_registry_master_slave_role 1\nkafka_schema_registry_registered_count 1\nmilena_schema_registry_subjects 1\n",
             Regex.Replace(page, "(?m)^#.*\n", ""),
             StringComparison.Ordinal);
-        // A certificate that is to end on 29 February ends a day sooner.
+        // The certificate expires in 10 days, or one day earlier if that date is 29 February.
         Assert.Matches("(?m)^milena_certificate_days_left{listener=\"SSL\"} ([89](\\.\\d+)?|10)$", page);
     }
 }

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>What a node sends to a collector of OpenTelemetry.</summary>
+/// <summary>Tests a node's export to an OpenTelemetry collector.</summary>
 [Trait("Set", "Full")]
 public sealed class OpenTelemetryTests
 {
@@ -38,7 +38,7 @@ public sealed class OpenTelemetryTests
         using var http = new HttpClient();
         Assert.Equal("[]", await http.GetStringAsync(new Uri($"http://127.0.0.1:{registry}/subjects")));
 
-        // Texts stand in these messages as they are.
+        // Protobuf stores strings verbatim, so the messages can be searched without decoding them.
         await WhenReceivedAsync(
             "/v1/metrics",
             "streams-of-a-test",

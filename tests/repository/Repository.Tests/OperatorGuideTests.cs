@@ -6,10 +6,10 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>Does what the guides tell operators to do, with stores and receivers of the test's own.</summary>
+/// <summary>Runs the examples of the operator guides against local object stores and webhook receivers.</summary>
 /// <remarks>
-/// Blocks that need other machines or Windows do not run. <see cref="OpenTelemetryTests"/> has the variables for a
-/// collector.
+/// Code blocks that need other machines or Windows are not run. <see cref="OpenTelemetryTests"/> covers the
+/// OpenTelemetry variables.
 /// </remarks>
 [Trait("Set", "Full")]
 public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<ObjectServer>
@@ -31,15 +31,15 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
             .With("\"s3.bucket.name\": \"lake\"", $"\"s3.bucket.name\": \"{bucket.Name}\"")
             .With("http://minio:9000", bucket.Url);
         Create(example);
-        // Without the example's converter for keys, a task fails and names it.
+        // Without the example's key converter, the task fails with a message that suggests that converter.
         const string Converter = "org.apache.kafka.connect.storage.StringConverter";
         Create(
             example.With("\"name\": \"lake\"", "\"name\": \"bare\"")
                 .With($",\n  \"key.converter\": \"{Converter}\"", ""));
 
-        const string Written = "topics/orders/partition=0/orders+0+0000000000.json";
-        await Wait.UntilAsync(async () => (await bucket.KeysAsync()).Contains(Written), () => StatusOf("lake"));
-        Assert.Equal(Enumerable.Range(1, 1000).Select(id => $$"""{"id":{{id}}}"""), await bucket.LinesAsync(Written));
+        const string ExpectedObjectKey = "topics/orders/partition=0/orders+0+0000000000.json";
+        await Wait.UntilAsync(async () => (await bucket.KeysAsync()).Contains(ExpectedObjectKey), () => StatusOf("lake"));
+        Assert.Equal(Enumerable.Range(1, 1000).Select(id => $$"""{"id":{{id}}}"""), await bucket.LinesAsync(ExpectedObjectKey));
         Wait.Until(
             () => StatusOf("bare").Contains($"set key.converter={Converter}", StringComparison.Ordinal),
             () => StatusOf("bare"));
@@ -120,7 +120,7 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
         reader.Run(
             Page.Guide("operate/backup").TheBlock("bash", "milena backup").With("other:9092", other.Node.Address));
 
-        // The record has the time of the test, which may lie before the page's date.
+        // The record's timestamp is the current time, which may precede the guide's date, so use an earlier date.
         Assert.All(
             Page.Guide("operate/records").TheBlock("sql", "total").With("2026-12-24", "2020-12-24").Lines, condition =>
                 Assert.Equal(
@@ -134,14 +134,14 @@ public sealed class OperatorGuideTests(ObjectServer store) : IClassFixture<Objec
     {
         using var receiver = new TcpListener(IPAddress.Loopback, 0);
         receiver.Start();
-        using var old = new ReaderOfGuide(Page.Guide("operate/alerts").TheBlock("bash", "WEBHOOK")
+        using var source = new ReaderOfGuide(Page.Guide("operate/alerts").TheBlock("bash", "WEBHOOK")
             .With("https://hooks.example.com", $"http://{receiver.LocalEndpoint}"));
-        using var next = new ReaderOfGuide(Page.Guide("connect/delivery").TheBlock("bash", "exactly.once"), "connect");
-        old.Run("milena topic create orders; milena produce orders --key alice --value '2 apples'");
+        using var target = new ReaderOfGuide(Page.Guide("connect/delivery").TheBlock("bash", "exactly.once"), "connect");
+        source.Run("milena topic create orders; milena produce orders --key alice --value '2 apples'");
         var steps = Page.Guide("operate/migrate").Quotations.Where(
             text => text.Contains(" /backups/", StringComparison.Ordinal));
-        old.Run(new CodeBlock("bash", string.Join('\n', steps))
-            .With("/backups/", "").With("kafka:9092", old.Node.Address).With("milena:9092", next.Node.Address));
-        Assert.Equal(("alice", "2 apples"), ConfluentClient.ReadFirst(next.Node.Address, "orders"));
+        source.Run(new CodeBlock("bash", string.Join('\n', steps))
+            .With("/backups/", "").With("kafka:9092", source.Node.Address).With("milena:9092", target.Node.Address));
+        Assert.Equal(("alice", "2 apples"), ConfluentClient.ReadFirst(target.Node.Address, "orders"));
     }
 }

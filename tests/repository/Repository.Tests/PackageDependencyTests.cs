@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>What the nuspecs say about Milena's other packages.</summary>
+/// <summary>Tests the dependencies that the .nuspec files declare on other Milena packages.</summary>
 [Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class PackageDependencyTests : IDisposable
@@ -29,7 +29,7 @@ public sealed class PackageDependencyTests : IDisposable
         Assert.All(dependencies, id => Assert.DoesNotMatch("(?i)duckdb|oracle|firebird", id));
     }
 
-    /// <summary>Only the APIs for plug-ins may be newer than the package that needs them.</summary>
+    /// <summary>Asserts that Milena dependencies are pinned. Only the plug-in APIs allow newer versions.</summary>
     /// <returns>The ids of all dependencies.</returns>
     internal static HashSet<string> AssertExactVersions(string package, string version)
     {

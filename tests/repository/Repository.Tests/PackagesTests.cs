@@ -8,8 +8,8 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// Packs the packages and uses them as a stranger does: outside of the repository, with an empty cache for Milena's
-/// packages, so that no older package is taken for the new one.
+/// Packs the NuGet packages and consumes them from outside the repository. The cache for Milena's packages starts
+/// empty, so that a stale package cannot be restored instead of the new one.
 /// </summary>
 [Collection(BuildScript.Collection)]
 public sealed partial class PackagesTests : IDisposable
@@ -32,8 +32,8 @@ public sealed partial class PackagesTests : IDisposable
     }
 
     /// <remarks>
-    /// One test, since packing takes longest. What the packages depend on comes from this machine's cache, which
-    /// building the repository has filled.
+    /// This is a single test because packing is the slowest step. Third-party dependencies come from this machine's
+    /// NuGet cache, which was filled by building the repository.
     /// </remarks>
     [SkippableFact]
     [Trait("Set", "Full")]
@@ -80,6 +80,7 @@ public sealed partial class PackagesTests : IDisposable
             ["Milena.Schemas", "Milena.Schemas.Rules", "Milena.Schemas.Serdes"],
             FilesIn(files["Milena.Schemas"], ".dll").Order(StringComparer.Ordinal));
 
+        // Register the packages as a NuGet source, install the tool, and start a node with it.
         var cache = (await RunAsync("dotnet", "nuget", "locals", "global-packages", "--list")).Split(": ")[^1].Trim();
         await File.WriteAllTextAsync(Path.Combine(_folder, "nuget.config"), $"""
             <configuration>
@@ -105,12 +106,13 @@ public sealed partial class PackagesTests : IDisposable
         var registry = $"127.0.0.1:{FreePorts.One()}";
         node.Start("--registry-listen", registry);
 
+        // Run the client package's first example in a new project.
         await RunAsync("dotnet", "new", "console", "--output", "app", "--no-restore");
         await RunAsync("dotnet", "add", "app", "package", "Milena.Client");
         var program = Page.OfPackage("Client").Blocks.First(block => block.Language == "csharp").At(node).Text;
         await File.WriteAllTextAsync(Path.Combine(_folder, "app", "Program.cs"), program);
-        // Before it may stand warnings of the build: this machine's cache lacks the oldest versions that some packages
-        // ask for.
+        // Compare only the last line. Build warnings may precede it, because the cache lacks the minimum versions that
+        // some packages request.
         Assert.Equal(
             "alice: 2 apples",
             (await RunAsync("dotnet", "run", "--no-restore", "--project", "app")).Trim().Split('\n')[^1]);
@@ -145,7 +147,7 @@ public sealed partial class PackagesTests : IDisposable
             StringComparison.Ordinal));
     }
 
-    /// <returns>What it printed.</returns>
+    /// <returns>The program's output.</returns>
     private async Task<string> RunAsync(string program, params string[] arguments) =>
         (await TryRunAsync(program, arguments)).EnsureSuccess();
 
@@ -157,7 +159,7 @@ public sealed partial class PackagesTests : IDisposable
             start.Environment["NUGET_PACKAGES"] = Path.Combine(_folder, "cache");
         }
 
-        // What the test run itself was started with must not reach another build.
+        // The child build must not inherit the MSBuild variables of the test run.
         foreach (var variable in start.Environment.Keys.Where(
             key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList())
         {
@@ -167,7 +169,7 @@ public sealed partial class PackagesTests : IDisposable
         return ExternalProgram.RunAsync(start);
     }
 
-    /// <returns>The names, without their extension, of what the package gives to the compiler and editor.</returns>
+    /// <returns>The names, without extension, of the matching files in the given folder of the package.</returns>
     private static List<string> FilesIn(string package, string extension, string folder = "lib")
     {
         using var zip = ZipFile.OpenRead(package);

@@ -10,12 +10,12 @@ public sealed record CodeBlock(string Language, string Text)
         Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(CommandLine.Parse);
 
     /// <summary>
-    /// The block, talking to a node of the test's instead of the one that the reader is asked to start.
+    /// Returns the block with the documented broker address replaced by the test node's address.
     /// </summary>
     public CodeBlock At(NodeProcess node) => With(Page.Address, node.Address);
 
     /// <summary>
-    /// The block, with an address, a folder or a name of the test's own in place of the one that the page shows.
+    /// Returns the block with a documented value, such as an address or folder, replaced. The value must be present.
     /// </summary>
     public CodeBlock With(string shown, string own)
     {
@@ -24,7 +24,7 @@ public sealed record CodeBlock(string Language, string Text)
     }
 }
 
-/// <summary>A line of a shell block: what is run, and what the comment behind it says about it.</summary>
+/// <summary>A line of a shell block, split into the command and its trailing comment.</summary>
 public sealed record CommandLine(string Command, string Comment)
 {
     private const string CommentStart = " # ";
@@ -41,7 +41,7 @@ public sealed record CommandLine(string Command, string Comment)
 /// <summary>A page of the manual, with the code that it shows.</summary>
 public sealed partial class Page
 {
-    /// <summary>Where the node of the pages listens.</summary>
+    /// <summary>The broker address that the documentation uses.</summary>
     public const string Address = "127.0.0.1:9092";
 
     private Page(string path)
@@ -60,7 +60,7 @@ public sealed partial class Page
 
     public IReadOnlyList<CodeBlock> Blocks { get; }
 
-    /// <summary>What stands between single backticks in the running text.</summary>
+    /// <summary>The contents of the inline code spans outside fenced blocks.</summary>
     public IReadOnlyList<string> Quotations { get; }
 
     /// <summary>A page of the folder <c>docs</c>.</summary>

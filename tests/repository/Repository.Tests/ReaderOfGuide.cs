@@ -4,8 +4,8 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// A shell in an empty folder beside a node. Blocks of a page run in it, with the node's free ports in place of the
-/// default ones.
+/// Simulates a user who follows a guide. Starts a node and runs the guide's code blocks in a shell in an empty folder,
+/// replacing the default ports with the node's actual ports.
 /// </summary>
 internal sealed class ReaderOfGuide : IDisposable
 {
@@ -16,15 +16,16 @@ internal sealed class ReaderOfGuide : IDisposable
     private readonly DirectoryInfo _folder;
 
     /// <param name="start">
-    /// A block that ends by starting a node, which then gets free ports and data of its own. Null for a plain node.
+    /// A block whose last command starts the node, or null for <c>milena start</c>. Options for free ports and a
+    /// private data folder are appended.
     /// </param>
-    /// <param name="services">Those that it serves: <c>registry</c>, <c>rest</c>, <c>connect</c> or <c>sql</c>.</param>
+    /// <param name="services">The services to enable: <c>registry</c>, <c>rest</c>, <c>connect</c>, <c>sql</c>.</param>
     public ReaderOfGuide(CodeBlock? start = null, params string[] services)
         : this(NodeProcess.Program, start, services)
     {
     }
 
-    /// <param name="program">Runs the node and the commands.</param>
+    /// <param name="program">The <c>milena</c> executable for the node and the commands.</param>
     public ReaderOfGuide(string program, CodeBlock? start, string[] services)
     {
         Clients.Need("bash", "the page's lines are bash");
@@ -63,14 +64,14 @@ internal sealed class ReaderOfGuide : IDisposable
 
     public string SqlAddress => _sql;
 
-    /// <returns>What the block printed. A command that fails ends the test.</returns>
+    /// <returns>The block's output. A failing command throws.</returns>
     public string Run(CodeBlock block)
     {
         var commands = block.Text.Replace(Page.Address, Node.Address, StringComparison.Ordinal)
             .Replace("127.0.0.1:8081", _registry, StringComparison.Ordinal)
             .Replace("127.0.0.1:8082", _rest, StringComparison.Ordinal)
             .Replace("127.0.0.1:8083", _connect, StringComparison.Ordinal);
-        // No variable names the registry or the SQL server, so the commands that ask one get it as an option.
+        // The registry and SQL server addresses have no environment variable, so a wrapper passes them as options.
         var script = $$"""
             cd '{{_folder.FullName}}'
             export MILENA_SERVER={{Node.Address}}

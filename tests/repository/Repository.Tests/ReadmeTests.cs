@@ -15,7 +15,7 @@ public sealed class ReadmeTests
     public void Each_block_of_code_is_one_that_a_test_runs()
     {
         Assert.Equal(["bash", "bash", "csharp"], Page.Readme.Blocks.Select(block => block.Language));
-        // The second of them is the command that runs this test.
+        // The second command needs no test of its own, because it is the command that runs these tests.
         var commands = Page.Readme.TheBlock("bash", StartMark).Lines.Select(line => line.Command);
         Assert.Equal(["dotnet run -c Release --project src/Node -v m", "dotnet test Cluster.sln -c Release"], commands);
     }

@@ -47,12 +47,12 @@ public sealed class ReleaseTests : IDisposable
     [Trait("Set", "Full")]
     public async Task A_release_has_all_its_files_with_their_checksums_and_notices()
     {
-        var given = Environment.GetEnvironmentVariable("RELEASE_FOLDER");
+        var prebuiltFolder = Environment.GetEnvironmentVariable("RELEASE_FOLDER");
         Skip.IfNot(
-            OperatingSystem.IsLinux() && (TestProfile.IsNightly || given is not null),
+            OperatingSystem.IsLinux() && (TestProfile.IsNightly || prebuiltFolder is not null),
             "it builds everything again; PROFILE=nightly has it");
         Clients.Need("rpmbuild", "apt-get install rpm");
-        var release = given ?? Build();
+        var release = prebuiltFolder ?? Build();
 
         var files = Directory.GetFiles(release).Select(file => Path.GetFileName(file)).Except(["SHA256SUMS"]);
         Assert.Equal(
@@ -66,6 +66,7 @@ public sealed class ReleaseTests : IDisposable
             Shell($"DOTNET_BUNDLE_EXTRACT_BASE_DIR={_folder} ./{name} --version"),
             StringComparison.Ordinal);
 
+        // Each package and archive has a notice that covers the libraries it ships.
         var tool = Path.Combine(release, $"milena.{MainVersion}.nupkg");
         var libraries = ReadPackageEntry(tool, "milena.deps.json");
         AssertNoticeCovers(libraries, ReadPackageEntry(tool, Notice));
@@ -92,17 +93,17 @@ public sealed class ReleaseTests : IDisposable
         var testing = Path.Combine(release, $"Milena.Testing.{MainVersion}.nupkg");
         Assert.Contains("\nMudBlazor ", ReadPackageEntry(testing, Notice), StringComparison.Ordinal);
 
-        var whole = Shell($"cat {Notice}");
-        AssertNoticeCovers(libraries, whole);
+        var combinedNotice = Shell($"cat {Notice}");
+        AssertNoticeCovers(libraries, combinedNotice);
         var dependencies = Directory.GetFiles(release, "*.nupkg")
             .SelectMany(package => PackageDependencyTests.AssertExactVersions(package, MainVersion))
             .Distinct()
             .ToList();
         Assert.Contains("Oracle.ManagedDataAccess.Core", dependencies);
-        // One only names other packages, and the other only runs in builds.
+        // Microsoft.Data.Sqlite is a metapackage, and Grpc.Tools runs only at build time.
         Assert.All(dependencies.Except(["Microsoft.Data.Sqlite", "Grpc.Tools"]), id => Assert.True(
             File.Exists(Path.Combine(release, $"{id}.{MainVersion}.nupkg"))
-                || whole.Contains($"\n{id} ", StringComparison.Ordinal),
+                || combinedNotice.Contains($"\n{id} ", StringComparison.Ordinal),
             id));
 
         await AssertArchiveServesAsync(release);
@@ -147,7 +148,7 @@ public sealed class ReleaseTests : IDisposable
         await ConfluentClient.AssertServesAsync(node.Address);
     }
 
-    /// <remarks>In a copy: building here would replace files that other tests are running.</remarks>
+    /// <remarks>Builds in a copy of the repository, so that binaries in use by other tests are not replaced.</remarks>
     private string Build()
     {
         const string Script = """

@@ -1,6 +1,6 @@
 namespace Milena.Repository.Tests;
 
-/// <summary>build.ps1 in a folder of its own, for what must not happen to the working copy.</summary>
+/// <summary>A copy of build.ps1 in a temporary folder, for tests that must not modify the working copy.</summary>
 internal sealed class ScriptCopy : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("milena-script-");

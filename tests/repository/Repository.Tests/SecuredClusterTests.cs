@@ -8,7 +8,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>What <c>milena secure</c> writes, as its reader uses it: three nodes, and clients that log in.</summary>
+/// <summary>Runs three nodes and authenticated clients with the files that <c>milena secure</c> generates.</summary>
 [Trait("Set", "Full")]
 public sealed class SecuredClusterTests : IDisposable
 {
@@ -25,13 +25,14 @@ public sealed class SecuredClusterTests : IDisposable
     public async Task The_administrator_logs_in_at_a_cluster_of_three_and_at_its_services_and_others_do_not()
     {
         await RunSuccessfullyAsync("secure", "init", _folder);
-        var ports = FreePorts.InARow(6);
-        var cluster = FreePorts.InARow(6);
-        await Task.WhenAll(Enumerable.Range(1, 3).Select(number => StartAsync(number, ports, cluster)));
-        var server = string.Join(',', Enumerable.Range(0, 3).Select(node => $"127.0.0.1:{ports + node}"));
+        // Six consecutive ports: the three brokers, then the registry, Connect and SQL.
+        var firstPort = FreePorts.InARow(6);
+        var firstClusterPort = FreePorts.InARow(6);
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(number => StartAsync(number, firstPort, firstClusterPort)));
+        var server = string.Join(',', Enumerable.Range(0, 3).Select(node => $"127.0.0.1:{firstPort + node}"));
         string[] client = ["--server", server, "--command-config", "client.properties"];
         await UntilPrintedAsync("orders", ["topic", "create", "orders", "--if-not-exists", .. client]);
-        // Any of the three responds, and the last hears of the topic a moment later.
+        // Retry, because the node that responds may not have received the new topic's metadata yet.
         await UntilPrintedAsync("orders", ["topic", "list", .. client]);
 
         var password = (await File.ReadAllLinesAsync(Path.Combine(_folder, "librdkafka.properties")))
@@ -55,15 +56,15 @@ public sealed class SecuredClusterTests : IDisposable
         await Wait.UntilAsync(
             async () =>
             {
-                status = await RequestSubjectsAsync(http, password, ports + 3);
+                status = await RequestSubjectsAsync(http, password, firstPort + 3);
                 return status < HttpStatusCode.InternalServerError;
             },
             () => $"the registry knows its cluster: {status}");
         Assert.Equal(HttpStatusCode.OK, status);
-        Assert.Equal(HttpStatusCode.Unauthorized, await RequestSubjectsAsync(http, "guessed", ports + 3));
+        Assert.Equal(HttpStatusCode.Unauthorized, await RequestSubjectsAsync(http, "guessed", firstPort + 3));
 
         // The services have the rights that they need, and the commands trust their certificates.
-        string[] worker = ["--worker", $"https://127.0.0.1:{ports + 4}", "--config", "client.properties"];
+        string[] worker = ["--worker", $"https://127.0.0.1:{firstPort + 4}", "--config", "client.properties"];
         await File.WriteAllTextAsync(Path.Combine(_folder, "lines.txt"), "Zo\u00EB\n", System.Text.Encoding.Latin1);
         string[] settings =
         [
@@ -74,9 +75,9 @@ public sealed class SecuredClusterTests : IDisposable
         await UntilPrintedAsync("lines +source +running +1 +1 ", ["connect", "status", .. worker]);
         await UntilPrintedAsync("encoding .*is not in UTF-8", ["connect", "status", "lines", .. worker]);
         await UntilPrintedAsync(
-            "orders", ["sql", $"https://127.0.0.1:{ports + 5}", "--config", "client.properties", "-e", "SHOW TOPICS;"]);
+            "orders", ["sql", $"https://127.0.0.1:{firstPort + 5}", "--config", "client.properties", "-e", "SHOW TOPICS;"]);
 
-        // Older versions of librdkafka can log in by PLAIN alone.
+        // Older versions of librdkafka can log in only with PLAIN.
         await File.WriteAllTextAsync(
             Path.Combine(_folder, "plain.properties"),
             (await File.ReadAllTextAsync(Path.Combine(_folder, "client.properties")))
@@ -97,27 +98,27 @@ public sealed class SecuredClusterTests : IDisposable
         return response.StatusCode;
     }
 
-    private Task<NodeProcess> StartAsync(int number, int ports, int cluster)
+    private Task<NodeProcess> StartAsync(int number, int firstPort, int firstClusterPort)
     {
         var node = new NodeProcess(_folder)
         {
             WorkingDirectory = _folder,
             Variables =
             {
-                ["KAFKA_LISTENERS"] = $"CLIENTS://127.0.0.1:{ports + number - 1}",
-                ["MILENA_CLUSTER_LISTEN"] = $"127.0.0.1:{cluster + (2 * (number - 1))}",
-                ["MILENA_JOIN"] = $"127.0.0.1:{cluster},127.0.0.1:{cluster + 2},127.0.0.1:{cluster + 4}",
+                ["KAFKA_LISTENERS"] = $"CLIENTS://127.0.0.1:{firstPort + number - 1}",
+                ["MILENA_CLUSTER_LISTEN"] = $"127.0.0.1:{firstClusterPort + (2 * (number - 1))}",
+                ["MILENA_JOIN"] = $"127.0.0.1:{firstClusterPort},127.0.0.1:{firstClusterPort + 2},127.0.0.1:{firstClusterPort + 4}",
                 ["MILENA_METRICS_LISTEN"] = "none",
-                // No pause of the machine is to fence a broker.
+                // A long timeout keeps a stalled test machine from fencing a broker.
                 ["KAFKA_BROKER_SESSION_TIMEOUT_MS"] = "120000",
             },
         };
         if (number == 1)
         {
-            node.Variables["MILENA_REGISTRY_LISTEN"] = $"127.0.0.1:{ports + 3}";
-            node.Variables["MILENA_CONNECT_LISTEN"] = $"127.0.0.1:{ports + 4}";
+            node.Variables["MILENA_REGISTRY_LISTEN"] = $"127.0.0.1:{firstPort + 3}";
+            node.Variables["MILENA_CONNECT_LISTEN"] = $"127.0.0.1:{firstPort + 4}";
             node.Variables["MILENA_CONNECT_FILES_FOLDERS"] = _folder;
-            node.Variables["MILENA_SQL_LISTEN"] = $"127.0.0.1:{ports + 5}";
+            node.Variables["MILENA_SQL_LISTEN"] = $"127.0.0.1:{firstPort + 5}";
         }
 
         _nodes.Add(node);
@@ -126,7 +127,7 @@ public sealed class SecuredClusterTests : IDisposable
         return Task.Run(() => node.StartCommand(command));
     }
 
-    /// <summary>Runs a command again while its service is still starting, or the cluster elects a controller.</summary>
+    /// <summary>Retries a command until its output matches, to tolerate service startup and elections.</summary>
     private async Task UntilPrintedAsync(string pattern, string[] arguments) =>
         await Wait.UntilAsync(
             () => RunAsync(arguments), result => Regex.IsMatch(result.Output, pattern), expected: pattern);

@@ -1,13 +1,13 @@
 namespace Milena.Repository.Tests;
 
 /// <summary>One node with all services, for the guides that start no node of their own.</summary>
-/// <remarks>A user also runs several guides on one node, in any order. So their names must differ.</remarks>
+/// <remarks>Users also run several guides on one node in any order, so the guides must use distinct names.</remarks>
 [CollectionDefinition(Collection)]
 public sealed class SharedReader : ICollectionFixture<SharedReader>, IDisposable
 {
     public const string Collection = "Guides on one node";
 
-    // Only a test can be skipped when bash is missing, and a fixture's constructor cannot.
+    // Created lazily, because a missing bash can skip a test only from within the test, not from a fixture constructor.
     private readonly Lazy<ReaderOfGuide> _reader =
         new(() => new ReaderOfGuide(services: ["registry", "rest", "connect", "sql"]));
 

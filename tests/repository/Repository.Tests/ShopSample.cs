@@ -11,13 +11,13 @@ internal static class ShopSample
 
     public static Page Tutorial { get; } = Page.Guide("develop/dotnet-tutorial");
 
-    /// <summary>The texts of its sources, by their paths with slashes.</summary>
+    /// <summary>The contents of the sample's source files, keyed by relative path with forward slashes.</summary>
     public static IReadOnlyDictionary<string, string> Files { get; } = Directory.EnumerateFiles(Folder, "*", SearchOption.AllDirectories)
         .Select(file => Path.GetRelativePath(Folder, file).Replace('\\', '/'))
         .Where(name => !name.Split('/').Any(part => part is "bin" or "obj" || part.StartsWith("shop.db", StringComparison.Ordinal)))
         .ToDictionary(name => name, name => File.ReadAllText(Path.Combine(Folder, name)).ReplaceLineEndings("\n"));
 
-    /// <summary>Creates the files as a reader of the guide does, who has no release of the schemas yet.</summary>
+    /// <summary>Copies the sample without its released schemas, which a user of the tutorial does not have yet.</summary>
     public static void CopyTo(string folder)
     {
         foreach (var (name, text) in Files.Where(file => !file.Key.Contains("/Released/", StringComparison.Ordinal)))
@@ -38,10 +38,10 @@ internal static class ShopSample
             new ProcessStartInfo("dotnet", arguments) { WorkingDirectory = project, RedirectStandardOutput = true, RedirectStandardError = true })!;
         var output = shop.StandardOutput.ReadToEndAsync();
         var errors = shop.StandardError.ReadToEndAsync();
-        string? pending;
+        string? failure;
         try
         {
-            pending = await SendRequestsAsync(address, shop);
+            failure = await SendRequestsAsync(address, shop);
         }
         finally
         {
@@ -49,14 +49,14 @@ internal static class ShopSample
             await shop.WaitForExitAsync();
         }
 
-        Assert.True(pending is null, $"{pending}\n{await output}{await errors}");
+        Assert.True(failure is null, $"{failure}\n{await output}{await errors}");
     }
 
-    /// <returns>What went wrong; null if every response came.</returns>
+    /// <returns>A description of the first failure, or null if all responses were as expected.</returns>
     private static async Task<string?> SendRequestsAsync(string address, Process shop)
     {
         var requests = Tutorial.TheBlock("bash", "localhost:5000").With("localhost:5000", address).Lines.ToList();
-        // The last request asks for the health, and so also tells when the shop has started.
+        // The last request is the health check. Send it first as well, to wait until the shop has started.
         foreach (var (command, expected) in requests.Prepend(requests[^1]))
         {
             try

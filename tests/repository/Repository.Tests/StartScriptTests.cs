@@ -4,8 +4,8 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// What the image's start script makes of the variables of Kafka's image. A script that prints them stands in for the
-/// node.
+/// Tests how the image's start script translates the environment variables of Kafka's image. The node is replaced by a
+/// stub that prints its environment.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class StartScriptTests : IDisposable
@@ -78,8 +78,8 @@ public sealed class StartScriptTests : IDisposable
         }
 
         var node = Path.Combine(_folder.FullName, "milena");
-        // Not written by this process: a child that another test starts meanwhile would hold it open, and it could not
-        // be run.
+        // A shell writes the stub. If this process wrote it, a child started by a parallel test could inherit the write
+        // handle, and Linux refuses to execute a file that is open for writing.
         Clients.Run("sh", "#!/bin/bash\nexec env\n"u8.ToArray(), ["-ec", """cat >"$0"; chmod +x "$0" """, node]);
         using var script = new RunningProgram(
             [

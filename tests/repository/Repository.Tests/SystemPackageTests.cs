@@ -9,8 +9,8 @@ using Milena.Support;
 namespace Milena.Repository.Tests;
 
 /// <summary>
-/// The packages that <c>deploy/packaging/package.sh</c> builds, in folders of their own and not on this machine's
-/// system.
+/// Tests the packages that <c>deploy/packaging/package.sh</c> builds. They are installed into temporary root folders,
+/// not into this machine's system.
 /// </summary>
 [Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
@@ -18,12 +18,12 @@ public sealed class SystemPackageTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-system-").FullName;
 
-    /// <summary>The node that the script for upgrades has started last.</summary>
+    /// <summary>The node process most recently started by the upgrade script.</summary>
     private Process? _upgraded;
 
     /// <summary>
-    /// For a node that is upgraded. Its successor outlives the <see cref="NodeProcess"/>, which so must not delete the
-    /// data.
+    /// The data folder for upgrade tests. The test owns it, because the upgraded node outlives the
+    /// <see cref="NodeProcess"/>, which would otherwise delete the data.
     /// </summary>
     private string DataFolder => Directory.CreateDirectory(Path.Combine(_folder, "data")).FullName;
 
@@ -47,7 +47,7 @@ public sealed class SystemPackageTests : IDisposable
         Directory.CreateDirectory(Path.Combine(root, "var/lib/dpkg/info"));
         await File.WriteAllTextAsync(Path.Combine(root, "var/lib/dpkg/status"), "");
         Assert.Contains(
-            "systemctl enable --now milena", await InstallAsync("--install", package), StringComparison.Ordinal);
+            "systemctl enable --now milena", await RunDpkgAsync("--install", package), StringComparison.Ordinal);
         var program = Path.Combine(root, "usr/bin/milena");
         var installed = Path.Combine(root, "opt/milena");
         await AssertCompletionsAndManPageAsync(program, Path.Combine(root, "usr/share"));
@@ -62,23 +62,23 @@ public sealed class SystemPackageTests : IDisposable
         var next = Path.Combine(_folder, "next");
         var nextPackage = await PackNextVersionAsync(package, next);
         Assert.Contains(
-            "systemctl restart milena", await InstallAsync("--install", nextPackage), StringComparison.Ordinal);
+            "systemctl restart milena", await RunDpkgAsync("--install", nextPackage), StringComparison.Ordinal);
         Assert.EndsWith(changed, await File.ReadAllTextAsync(configuration), StringComparison.Ordinal);
         await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {program} {program}", runsFrom: installed);
-        // An archive has the files of the package's folder.
+        // The extracted package has the same files as an archive, so this simulates an upgrade to an archive.
         var unpacked = Path.Combine(next, "opt/milena");
         await UpgradeAsync($"deploy/scripts/rolling-upgrade.sh {installed} {unpacked}/lib/milena", runsFrom: unpacked);
         Assert.Equal(("k", "v"), ConfluentClient.ReadFirst(node.Address, "kept"));
 
-        await InstallAsync("--remove", "milena");
+        await RunDpkgAsync("--remove", "milena");
         Assert.False(Directory.Exists(installed));
         Assert.True(File.Exists(configuration));
-        await InstallAsync("--purge", "milena");
+        await RunDpkgAsync("--purge", "milena");
         Assert.False(File.Exists(configuration));
 
-        // What it depends on is installed on the machine, of which this root knows nothing.
-        Task<string> InstallAsync(params string[] what) =>
-            RunAsync("dpkg", [$"--root={root}", "--force-depends", "--force-script-chrootless", .. what]);
+        // Ignore dependencies: they are installed on the machine, but not in this root's package database.
+        Task<string> RunDpkgAsync(params string[] arguments) =>
+            RunAsync("dpkg", [$"--root={root}", "--force-depends", "--force-script-chrootless", .. arguments]);
     }
 
     [SkippableFact]
@@ -108,7 +108,7 @@ public sealed class SystemPackageTests : IDisposable
             "Only root may install packages, also into a folder.");
         Clients.Need("rpmbuild", "apt-get install rpm");
         var root = Path.Combine(_folder, "root");
-        // rpm runs a package's scripts within the root, which so needs a shell.
+        // rpm runs package scripts inside the root folder, so that folder needs a shell.
         await RunAsync(
             "bash", "-ec", """mkdir "$0"; cp -L --parents /bin/sh $(ldd /bin/sh | grep -o '/[^ ]*') "$0" """, root);
         Assert.Contains(
@@ -137,8 +137,8 @@ public sealed class SystemPackageTests : IDisposable
         Assert.True(File.Exists($"{configuration}.rpmsave"));
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(node.Data, "kept-0"), "*.log"));
 
-        // What it depends on is installed on the machine, of which this root knows nothing.
-        Task<string> RpmAsync(params string[] what) => RunAsync("rpm", [$"--root={root}", "--nodeps", .. what]);
+        // Ignore dependencies: they are installed on the machine, but not in this root's package database.
+        Task<string> RpmAsync(params string[] arguments) => RunAsync("rpm", [$"--root={root}", "--nodeps", .. arguments]);
     }
 
     [SkippableFact]
@@ -161,7 +161,7 @@ public sealed class SystemPackageTests : IDisposable
         Compile(
             Page.OfPackage("Connect.Api").TheBlock("csharp", "class GreetingSource").Text,
             "plugins/greetings/Shop.Greetings.dll");
-        // As a package for an older framework brings it. The program's own must win over this empty one.
+        // A package for an older framework may ship this assembly. The node must load its own, not this empty one.
         Compile("", "plugins/greetings/System.Collections.dll");
         Compile(Page.OfPackage("Sql.Api").TheBlock("csharp", "INITIALS").Text, "ext/Shop.Functions.dll");
         await RunAsync(
@@ -252,15 +252,15 @@ public sealed class SystemPackageTests : IDisposable
     }
 
     /// <summary>
-    /// Has the script replace the node, whose successor must have its program and its .NET from
+    /// Runs the upgrade commands, and asserts that the new process has loaded its executable and .NET runtime from
     /// <paramref name="runsFrom"/>.
     /// </summary>
     private async Task UpgradeAsync(string commands, string runsFrom)
     {
-        var said = await RunAsync("bash", "-e", "-c", $"cd '{Checkout.Root}'\n{commands}");
+        var output = await RunAsync("bash", "-e", "-c", $"cd '{Checkout.Root}'\n{commands}");
         _upgraded?.Dispose();
         _upgraded = Process.GetProcessById(
-            int.Parse(Regex.Match(said, @"is replaced by (\d+)").Groups[1].Value, CultureInfo.InvariantCulture));
+            int.Parse(Regex.Match(output, @"is replaced by (\d+)").Groups[1].Value, CultureInfo.InvariantCulture));
         var loaded = await File.ReadAllTextAsync($"/proc/{_upgraded.Id}/maps");
         Assert.Contains($" {runsFrom}/lib/milena\n", loaded, StringComparison.Ordinal);
         Assert.Matches($@" {Regex.Escape(runsFrom)}/runtime/\S+/libcoreclr\.so\n", loaded);
@@ -277,7 +277,7 @@ public sealed class SystemPackageTests : IDisposable
         ]))
         .Trim().Split('\n')[^1];
 
-    /// <summary>The same files under a higher version.</summary>
+    /// <summary>Repacks the same files with a higher version, by adding an epoch.</summary>
     private static async Task<string> PackNextVersionAsync(string package, string tree)
     {
         await RunAsync("dpkg-deb", "--raw-extract", package, tree);
@@ -289,7 +289,7 @@ public sealed class SystemPackageTests : IDisposable
         return $"{tree}.deb";
     }
 
-    /// <returns>What it printed.</returns>
+    /// <returns>The program's output.</returns>
     private static async Task<string> RunAsync(string program, params string[] arguments) =>
         (await ExternalProgram.RunAsync(program, arguments)).EnsureSuccess();
 }

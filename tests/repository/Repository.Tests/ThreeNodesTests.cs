@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The script that starts a cluster, and with it the configuration of its nodes.</summary>
+/// <summary>Tests <c>three-nodes.sh</c> and the node configuration that it uses.</summary>
 [Trait("Set", "Full")]
 public sealed class ThreeNodesTests : IDisposable
 {
@@ -22,6 +22,8 @@ public sealed class ThreeNodesTests : IDisposable
         using var script = Start(port);
         script.AwaitOutput(() => script.Output.Split("Kafka clients").Length > 3, "three greetings");
         AssertCreatesThreeCopies(port);
+
+        // The second node serves health checks at port + 5, and the registry at port + 26.
         await NodeHealth.ReadyAsync(port + 5);
         using var client = new HttpClient { Timeout = Wait.Timeout };
         await WaitForResponseAsync("[]", () => client.GetAsync(new Uri($"http://127.0.0.1:{port + 26}/subjects")));
@@ -63,7 +65,7 @@ public sealed class ThreeNodesTests : IDisposable
             ["CONNECT_PORT"] = $"{port + 18}",
             ["SQL_PORT"] = $"{port + 19}",
             ["CONSOLE_PORT"] = $"{port + 20}",
-            // No pause of the machine is to fence a broker.
+            // A long timeout keeps a stalled test machine from fencing a broker.
             ["KAFKA_BROKER_SESSION_TIMEOUT_MS"] = "120000",
         },
     });
@@ -93,7 +95,7 @@ public sealed class ThreeNodesTests : IDisposable
         var describe = new MetadataRequest { Topics = [new() { Name = "copied" }], AllowAutoTopicCreation = false };
         List<MetadataResponse.MetadataResponsePartition> partitions = [];
         IResponseMessage? created = null;
-        // During an election the request may fail, and the topic be created all the same.
+        // During an election, the request may report an error even though the topic is created.
         Wait.Until(
             () =>
             {

@@ -2,7 +2,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests;
 
-/// <summary>The script that installs a node as a service of Windows, as far as it says what it would do.</summary>
+/// <summary>Tests the dry-run output of the script that installs a node as a Windows service.</summary>
 [Collection(BuildScript.Collection)]
 [Trait("Set", "Full")]
 public sealed class WindowsServiceTests

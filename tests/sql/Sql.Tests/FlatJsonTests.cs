@@ -28,31 +28,31 @@ public sealed class FlatJsonTests
     public void Rows_and_damaged_rows_mean_the_same_as_to_the_general_reader(int seed)
     {
         var random = new Random(seed);
-        T Any<T>(params T[] all) => all[random.Next(all.Length)];
+        T Pick<T>(params T[] all) => all[random.Next(all.Length)];
         var read = 0;
         var written = 0;
         for (var i = 0; i < 5000; i++)
         {
             var columns = Enumerable.Range(0, random.Next(1, 4))
-                .Select(index => new Column($"{Any("C", "C", "c")}{index}", Any(Types)))
+                .Select(index => new Column($"{Pick("C", "C", "c")}{index}", Pick(Types)))
                 .ToList();
             string ValueOf(SqlType type)
             {
                 if (type == SqlType.String)
                 {
-                    return Any(Texts);
+                    return Pick(Texts);
                 }
 
-                return type == SqlType.Boolean ? Any("true", "false") : Any(Numbers);
+                return type == SqlType.Boolean ? Pick("true", "false") : Pick(Numbers);
             }
 
             var members = columns.Select(
                 column =>
-                    $"\"{Any(column.Name, column.Name.ToLowerInvariant())}\":{Any("", " ")}{ValueOf(column.Type)}");
-            var json = Encoding.UTF8.GetBytes($"{{{string.Join(Any(",", ", "), members)}}}");
+                    $"\"{Pick(column.Name, column.Name.ToLowerInvariant())}\":{Pick("", " ")}{ValueOf(column.Type)}");
+            var json = Encoding.UTF8.GetBytes($"{{{string.Join(Pick(",", ", "), members)}}}");
             if (random.Next(2) == 0)
             {
-                json[random.Next(json.Length)] = Any(Any("0-.,:\"\\{} Cn"u8.ToArray()), (byte)random.Next(256));
+                json[random.Next(json.Length)] = Pick(Pick("0-.,:\"\\{} Cn"u8.ToArray()), (byte)random.Next(256));
             }
 
             var flat = FlatJson.Of(columns, null)!;
@@ -64,7 +64,7 @@ public sealed class FlatJsonTests
                 continue;
             }
 
-            // The fast path declines a leading line break, and a row with a list.
+            // A leading line break forces the general reader. Below, an extra array column forces the general writer.
             var row = general.Read([(byte)'\n', .. json]);
             Assert.Equal(row, flat.TryRead(json));
             read++;

@@ -8,7 +8,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Tests;
 
-/// <summary>What SQL reads in records that it would not have written itself.</summary>
+/// <summary>Tests reading unusual values that other producers may write.</summary>
 public sealed class ForeignValueTests
 {
     [Theory]
@@ -19,6 +19,7 @@ public sealed class ForeignValueTests
     public void A_long_decimal_is_read_with_all_its_digits(string unscaled, string expected)
     {
         var digits = BigInteger.Parse(unscaled, CultureInfo.InvariantCulture).ToByteArray(isBigEndian: true);
+        // Avro bytes start with their length, which zigzag encoding doubles.
         byte[] data = [(byte)(2 * digits.Length), .. digits];
         var codec = SchemaCodec.Create(
             ParsedSchema.Parse(

@@ -4,7 +4,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Tests;
 
-/// <summary>Calls each function in all its forms with values that records may have, sensible or not.</summary>
+/// <summary>Calls each overload of each scalar function with ordinary and extreme values.</summary>
 public sealed class FunctionFuzzTests
 {
     private static readonly Dictionary<SqlType, object?[]> Known = new()
@@ -43,13 +43,13 @@ public sealed class FunctionFuzzTests
         {
             for (var round = 0; round < 100; round++)
             {
-                var any = Pick(random, [.. Known.Keys]);
-                var bound = new[] { "T", "U", "V", "S", "ANY", "ORDERED" }.ToDictionary(letter => letter, _ => any);
-                bound["K"] = SqlType.String;
-                bound["DECIMAL"] = new DecimalType(10, 2);
+                var genericType = Pick(random, [.. Known.Keys]);
+                var typeBindings = new[] { "T", "U", "V", "S", "ANY", "ORDERED" }.ToDictionary(letter => letter, _ => genericType);
+                typeBindings["K"] = SqlType.String;
+                typeBindings["DECIMAL"] = new DecimalType(10, 2);
                 var count = form.IsVariadic ? form.Parameters.Count + random.Next(3) : form.Parameters.Count;
                 var types = Enumerable.Range(0, count)
-                    .Select(index => Signature.Bind(form.ParameterAt(index), bound))
+                    .Select(index => Signature.Bind(form.ParameterAt(index), typeBindings))
                     .ToList();
                 var values = types.Select(type => GenerateValue(type, random)).ToArray();
                 Call(name, types, values);
@@ -69,7 +69,7 @@ public sealed class FunctionFuzzTests
         }
         catch (SqlException)
         {
-            // The statement would be refused, such as one with the larger of two Booleans.
+            // The planner would reject this call, for example GREATEST of two Booleans.
             return;
         }
 

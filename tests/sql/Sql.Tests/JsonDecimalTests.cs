@@ -8,7 +8,7 @@ namespace Milena.Sql.Tests;
 
 public sealed class JsonDecimalTests
 {
-    // .NET's decimal holds this number, but has no space for a ninth place.
+    // System.Decimal can hold this number, but not with a ninth decimal place.
     private const decimal Number = -94837065044758008162.00608901m;
 
     [Theory]

@@ -6,11 +6,11 @@ namespace Milena.Sql.Tests;
 internal static class ResultComparison
 {
     /// <summary>
-    /// What is left out of the expected result, or of a record, source, topic or response in it, may be anything. Keys,
-    /// values and rows have to be the same to the digit. A case without an expected error has none. Records are
-    /// compared for the topics that are named, and an error by a part of its message.
+    /// Finds the first difference between the expected and the actual result. Fields that the expected result omits
+    /// are not compared, except that an omitted error means success. Keys, values and rows must match exactly. Records
+    /// are compared only for the expected topics, and error messages are matched by substring.
     /// </summary>
-    /// <returns>Null where there is none.</returns>
+    /// <returns>A description of the difference, or null if the results match.</returns>
     public static string? Difference(JsonElement wanted, JsonElement result)
     {
         if (!wanted.TryGetProperty("error", out _)

@@ -8,7 +8,7 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Tests;
 
 /// <summary>
-/// What other programs read in the bytes that SQL writes, and what SQL makes of bytes that are no data.
+/// Verifies that other decoders can read the bytes that SQL writes, and that SQL handles corrupt bytes.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class SerializedFormatTests
@@ -114,9 +114,9 @@ public sealed class SerializedFormatTests
         Column[] simple =
             [.. Columns.Take(5), new("N", new DecimalType(9, 3)), new("DAY", SqlType.Date), new("CLOCK", SqlType.Time)];
         object?[] values = [.. Row.Take(5), 1.250m, 20_000, 3_600_000];
-        var isLine = format == "DELIMITED";
-        var rows = Create(format, isLine ? simple : [.. simple, .. Columns.Skip(5)], new TestSchemas());
-        var bytes = Write(rows, isLine ? values : [.. values, .. Row.Skip(5)]);
+        var isDelimited = format == "DELIMITED";
+        var rows = Create(format, isDelimited ? simple : [.. simple, .. Columns.Skip(5)], new TestSchemas());
+        var bytes = Write(rows, isDelimited ? values : [.. values, .. Row.Skip(5)]);
         Assert.Equal(bytes, Write(rows, rows.Read(bytes)));
 
         var random = new Random(7);

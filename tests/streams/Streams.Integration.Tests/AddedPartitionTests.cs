@@ -34,7 +34,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await app.WhenAsync(() => SumCounts(app) == 40);
         await _client.Admin.CreatePartitionsAsync(Name("words"), 3, _deadline);
         await AssertFailsAsync(app);
-        // Also where the state is that of an earlier run.
+        // A new instance fails too, because the state of the earlier run still has two partitions.
         await using var next = builder.Start(_client, Name("app"), ShortIntervals);
         await AssertFailsAsync(next);
         Assert.Equal(2, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
@@ -61,6 +61,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
             await SendAsync("orders", 40);
             await app.WhenAsync(() => SumCounts(app) == 40);
             await _client.Admin.CreatePartitionsAsync(Name("orders"), 4, _deadline);
+            // Four input partitions, plus one of the repartition topic.
             await milena.Broker.WhenAsync(
                 async () => (await _client.Admin.DescribeGroupAsync(Name("app"))).Members is [{ Partitions.Count: 5 }]);
             await SendAsync("orders", 40);

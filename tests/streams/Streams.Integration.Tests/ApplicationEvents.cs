@@ -6,8 +6,8 @@ namespace Milena.Streams.Integration.Tests;
 internal static class ApplicationEvents
 {
     /// <summary>
-    /// Waits for a condition on an application's state, stores or processed records. It does not hold while a rebalance
-    /// or a restore keeps the stores from responding.
+    /// Waits for a condition on an application's state, stores or processed records. The condition counts as false
+    /// while the stores are unavailable because of a rebalance or restore.
     /// </summary>
     /// <param name="other">A second application that the condition reads.</param>
     public static Task WhenAsync(

@@ -13,7 +13,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
 
     private sealed record Widget(string Colour, int Grams);
 
-    /// <summary>Writes more than its topic takes, without any record to process.</summary>
+    /// <summary>On a wall-clock schedule, emits a record that exceeds the output topic's size limit.</summary>
     private sealed class Clock : Processor<string, string, string, string>
     {
         public override void Open() =>
@@ -133,12 +133,12 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateTopicAsync("orders", 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>(Name("orders")).GroupBy((_, product) => product).Count("products");
-        var often = new StreamsOptions
+        var shortIntervals = new StreamsOptions
         {
             CommitInterval = TimeSpan.FromMilliseconds(200),
             PurgeInterval = TimeSpan.FromMilliseconds(200),
         };
-        await using var app = builder.Start(Client, Name("products"), often);
+        await using var app = builder.Start(Client, Name("products"), shortIntervals);
         for (var i = 0; i < 20; i++)
         {
             await Client.SendAsync(Name("orders"), $"customer{i}", "tea");
@@ -345,6 +345,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
                 reported++;
             }
 
+            // Without coalescing, there would be 6000 updates.
             Assert.InRange(reported, 2000, 5999);
             Assert.NotEmpty(Directory.GetDirectories(folder));
             Assert.Equal(2000, app.KeyValueStore<string, long>("counts").All().Count(entry => entry.Value == 3));

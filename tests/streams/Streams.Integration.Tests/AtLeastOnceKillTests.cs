@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>Instances in processes of their own, which are killed while records come.</summary>
+/// <summary>Runs instances in separate processes, and kills them while records arrive.</summary>
 [Trait("Set", "Full")]
 public sealed class AtLeastOnceKillTests : IDisposable
 {
@@ -33,8 +33,8 @@ public sealed class AtLeastOnceKillTests : IDisposable
             Start(broker, "filter");
         }
 
-        // The test's reader would create a missing changelog, with one partition, and the application would refuse
-        // that.
+        // Wait for the application to create the changelog. Otherwise the test's consumer would auto-create it with one
+        // partition, which the application rejects.
         await broker.WhenTopicExistsAsync(Changelog);
         var random = new Random(27);
         var sent = 0;
@@ -46,7 +46,7 @@ public sealed class AtLeastOnceKillTests : IDisposable
             }
 
             await client.Producer.FlushAsync(Wait.Token());
-            // One that has just joined is killed as well as one that works.
+            // The random delay makes the kill hit both newly joined and busy instances.
             await Task.Delay(random.Next(3000));
             var victim = _instances[random.Next(_instances.Count)];
             victim.Process.Kill();

@@ -7,7 +7,7 @@ namespace Milena.Streams.Integration.Tests;
 /// <summary>Instances of an application in processes of their own: <c>bench-streams run</c>.</summary>
 internal static class BenchStreams
 {
-    /// <summary>The session that the program asks for. A test skips it on the broker's clock.</summary>
+    /// <summary>The program's session timeout. A test can advance the broker's clock past it.</summary>
     public static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(6);
 
     public static string Program { get; } =

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>Records that are still needed when the thread has read further batches into the same buffer.</summary>
+/// <summary>Verifies that pending records stay intact when the thread reuses its buffer for later batches.</summary>
 public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     [Theory]
@@ -56,7 +56,7 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
         }
 
         var builder = new StreamsBuilder();
-        // The task takes the two topics by their times, so the records of one wait until those of the other are read.
+        // The task merges the topics in timestamp order, so records of one topic wait until the other is fetched.
         var both = builder.Stream<string, string>(topics[0]).Merge(builder.Stream<string, string>(topics[1]));
         var checkedValues = callsService
             ? both.MapValuesAsync(
@@ -87,6 +87,7 @@ public sealed class BufferedRecordTests(BrokerFixture milena) : IClassFixture<Br
                 (Key: Encoding.UTF8.GetString(record.Record.Key!),
                     (string?)Encoding.UTF8.GetString(record.Record.Value!))));
         Assert.Equal(values.Select((value, i) => ($"{i}", value)), all.OrderBy(entry => int.Parse(entry.Key, null)));
+        // Every seventh of the 200 values is bad.
         Assert.Equal(29, failed.Count);
     }
 }

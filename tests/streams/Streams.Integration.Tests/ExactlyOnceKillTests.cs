@@ -6,7 +6,7 @@ using Milena.Testing;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// Instances in processes of their own, which are killed and stopped while they count. Each record is to count once.
+/// Runs instances in separate processes, and kills or suspends them. Each record must be counted exactly once.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ExactlyOnceKillTests : IDisposable
@@ -49,7 +49,7 @@ public sealed class ExactlyOnceKillTests : IDisposable
             var stopped = _instances[random.Next(_instances.Count)];
             BenchStreams.Signal(stopped, "-STOP");
             await SendAsync();
-            // The others go on with its tasks, and it wakes up in the middle of a transaction.
+            // The other instance takes over the tasks. The suspended instance then resumes in mid-transaction.
             await WhenStableAsync(1);
             await SendAsync();
             BenchStreams.Signal(stopped, "-CONT");

@@ -5,8 +5,7 @@ using Milena.Support;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// Applications that have each record count once, while their transactions are aborted, taken over by others and cut
-/// short by rebalances.
+/// Verifies exactly-once processing when transactions are aborted, fenced, or interrupted by rebalances.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
@@ -63,10 +62,11 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
                 switch (failure)
                 {
                     case 0:
-                        // Behind the change of the store, and before the result.
+                        // Fail after the store is updated, but before the result is written.
                         mustFail = 1;
                         break;
                     case 1:
+                        // Fence one thread's producer by taking over its transactional ID.
                         await using (var other = Client.CreateProducer(
                             new ProducerOptions { TransactionalId = $"{Name("app")}-one-{random.Next(1, 3)}" }))
                         {
@@ -75,6 +75,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
 
                         break;
                     default:
+                        // Cause rebalances by adding and removing an instance.
                         await using (var second = builder.Start(
                             Client, Name("app"), options with { InstanceId = null, Threads = 1 }))
                         {
@@ -119,7 +120,7 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
         builder.Stream<string, string>(Name("words"))
             .MapValuesAsync(async (word, cancellation) =>
             {
-                // The first of all takes the longest, so that others are done before it.
+                // The first call is the slowest, so the calls complete out of order.
                 await Task.Delay(Interlocked.Increment(ref calls) == 1 ? 300 : 1, cancellation);
                 return (long)word.Length;
             })

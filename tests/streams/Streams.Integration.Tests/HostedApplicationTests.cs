@@ -18,7 +18,7 @@ using Milena.Support;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// Applications that a host runs on a real broker, and that are asked and steered as a controller would.
+/// Tests streams applications in a .NET generic host, querying and controlling them as a web controller would.
 /// </summary>
 public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
 {
@@ -43,7 +43,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         Assert.Equal(StoreResultKind.NotReady, early.Kind);
         Assert.Contains("waits for its topics", early.Reason, StringComparison.Ordinal);
 
-        await SendAsync(creates: true);
+        await SendAsync(createTopic: true);
         await WhenCountedAsync(app, 1);
         await app.WhenRunningAsync(Deadline);
         Assert.Equal(HealthStatus.Healthy, (await CheckHealthAsync(host)).Status);
@@ -82,7 +82,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         Assert.Equal(AnswerKind.NotReady, early.Kind);
         Assert.Contains("waits for its topics", early.Reason, StringComparison.Ordinal);
 
-        await SendAsync(creates: true);
+        await SendAsync(createTopic: true);
         var found = new StoreAnswer<long>(AnswerKind.Found, 1);
         var from = DateTimeOffset.UnixEpoch;
         var to = DateTimeOffset.UtcNow.AddDays(1);
@@ -101,7 +101,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public async Task Each_instance_has_a_key_or_names_the_one_that_has_it()
     {
-        await SendAsync(creates: true);
+        await SendAsync(createTopic: true);
         using var first = BuildHost(options => options with { ApplicationServer = "first" });
         using var second = BuildHost(options => options with { ApplicationServer = "second" });
         await Task.WhenAll(first.StartAsync(Deadline), second.StartAsync(Deadline));
@@ -113,11 +113,11 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
                 var results = await Task.WhenAll(Enumerable.Range(0, Words).Select(async word => (
                     await one.LookupAsync<string, long>("counts", $"word {word}", Deadline),
                     await other.LookupAsync<string, long>("counts", $"word {word}", Deadline))));
-                var here = results.Count(
+                var ownedByFirst = results.Count(
                     pair => pair is ({ Value: 1 }, { Kind: StoreResultKind.Elsewhere, Address: "first" }));
-                var there = results.Count(
+                var ownedBySecond = results.Count(
                     pair => pair is ({ Kind: StoreResultKind.Elsewhere, Address: "second" }, { Value: 1 }));
-                return here > 0 && there > 0 && here + there == Words;
+                return ownedByFirst > 0 && ownedBySecond > 0 && ownedByFirst + ownedBySecond == Words;
             });
     }
 
@@ -126,7 +126,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [InlineData(true)]
     public async Task Threads_come_and_go_and_each_record_counts_once(bool exactlyOnce)
     {
-        await SendAsync(creates: true);
+        await SendAsync(createTopic: true);
         // A static member whose session outlasts the test: its tasks move only if the removed thread leaves the group.
         using var host = BuildHost(options => options with
         {
@@ -160,26 +160,26 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public async Task A_pause_waits_for_the_current_record_and_lets_no_other_through()
     {
-        await SendAsync(creates: true);
+        await SendAsync(createTopic: true);
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var leaves = new TaskCompletionSource();
+        var releaseStep = new TaskCompletionSource();
         var seen = 0;
         using var host = BuildHost(
             options => options with { CommitInterval = TimeSpan.FromMilliseconds(20) }, step: () =>
             {
                 seen++;
                 entered.TrySetResult();
-                leaves.Task.Wait(Deadline);
+                releaseStep.Task.Wait(Deadline);
             });
         await host.StartAsync(Deadline);
         var app = host.Services.GetRequiredService<StreamsApplication>();
         await entered.Task.WaitAsync(Deadline);
         var pausing = app.PauseAsync(Deadline);
         Assert.False(pausing.IsCompleted);
-        leaves.SetResult();
+        releaseStep.SetResult();
         await pausing;
 
-        // Each commit is a round of the thread in which it could have taken a record.
+        // Each commit shows that the thread's loop has run again, and could have processed a record if not paused.
         var commits = ReadMetric("stream-thread-metrics.commit-total");
         await app.WhenAsync(
             () => ReadMetric("stream-thread-metrics.commit-total") >= commits + 3 && app.State == StreamsState.Running);
@@ -192,7 +192,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public async Task A_thread_that_restarts_shows_its_error_and_a_final_failure_stops_the_host_with_exit_code_1()
     {
-        await SendAsync(creates: true);
+        await SendAsync(createTopic: true);
         var response = FailureResponse.Restart;
         using var host = BuildHost(
             options => options with { OnFailure = _ => response },
@@ -216,13 +216,13 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     [Fact]
     public async Task A_host_ends_after_its_shutdown_timeout_although_the_application_does_not()
     {
-        await SendAsync(creates: true);
+        await SendAsync(createTopic: true);
         var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var leaves = new TaskCompletionSource();
+        var releaseStep = new TaskCompletionSource();
         var host = BuildHost(step: () =>
         {
             entered.TrySetResult();
-            leaves.Task.Wait();
+            releaseStep.Task.Wait();
         });
         var service = ServiceOf(host);
         try
@@ -235,7 +235,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         }
         finally
         {
-            leaves.SetResult();
+            releaseStep.SetResult();
             await WhenEndedAsync(service);
         }
     }
@@ -364,7 +364,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
 
     public void Dispose()
     {
-        // Applications that have failed set it for the process of the tests.
+        // A failed application sets the exit code of the test process, so reset it.
         Environment.ExitCode = 0;
     }
 
@@ -376,7 +376,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
     /// </summary>
     private static Task<Task> WhenEndedAsync(BackgroundService service) => Task.WhenAny(service.ExecuteTask!).InTime();
 
-    /// <summary>Waits for a condition on the application and its group, which a query asks where a key is.</summary>
+    /// <summary>Waits for a condition. Also watches the broker, because lookups locate keys through the group.</summary>
     private Task WhenAsync(
         StreamsApplication app,
         Func<Task<bool>> condition,
@@ -415,9 +415,9 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         }
     }
 
-    private async Task SendAsync(bool creates = false)
+    private async Task SendAsync(bool createTopic = false)
     {
-        if (creates)
+        if (createTopic)
         {
             await Client.Admin.CreateTopicsAsync([new(Topic, 4)], cancellation: Deadline);
         }
@@ -480,7 +480,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
                 : new HttpResponseMessage { Content = new StringContent("""{"id":1,"schema":"\"string\""}""") });
     }
 
-    /// <summary>A format of keys that gives other partitions than the default one.</summary>
+    /// <summary>A key serde whose bytes hash to different partitions than those of the default serde.</summary>
     private sealed class Quoted : ISerde<string>
     {
         public void Write(string value, IBufferWriter<byte> destination) =>

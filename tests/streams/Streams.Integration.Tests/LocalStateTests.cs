@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>State that stays on the disk of an instance, and the cases in which it must not be believed.</summary>
+/// <summary>Tests reuse of an instance's on-disk state, and the cases in which it must be discarded.</summary>
 public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<BrokerFixture>, IDisposable
 {
     private const int Keys = 2000;
@@ -14,11 +14,13 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-state-").FullName;
     private readonly DateTimeOffset _time = DateTimeOffset.UtcNow;
+
+    /// <summary>Records processed minus records sent. The value is negative while input is pending.</summary>
     private int _processed;
 
-    /// <summary>What an instance has found at its start.</summary>
-    /// <param name="Start">The offset from which it has fetched the table.</param>
-    /// <param name="Fetched">The offsets that it has fetched, of all stores.</param>
+    /// <summary>The store contents and restore statistics of one run of an instance.</summary>
+    /// <param name="Start">The changelog offset at which the restore of the table started.</param>
+    /// <param name="Fetched">The number of changelog offsets restored, summed over all stores.</param>
     private sealed record Found(
         Dictionary<string, string> Table, Dictionary<string, long> Counts, long Start, long Fetched);
 
@@ -65,6 +67,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
                     == "1");
         }
 
+        // If tombstones may have been removed, the local state is discarded and the restore starts at offset 0.
         var found = await RunAsync(WithLocalState);
         Assert.Equal(tombstonesStay ? 2 : 0, found.Start);
         Assert.Equal(new Dictionary<string, string> { ["tea"] = "black" }, found.Table);
@@ -134,6 +137,7 @@ public sealed class LocalStateTests(BrokerFixture milena) : IClassFixture<Broker
             await Assert.ThrowsAsync<StreamsException>(() => failing.Completion.WaitAsync(_deadline));
         }
 
+        // The failed record is still pending, so the next run must wait for it.
         _processed--;
         Assert.Equal(2, (await RunAsync(options)).Counts["tea"]);
     }

@@ -4,6 +4,9 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
+/// <summary>
+/// Tests <see cref="Lookahead"/>, which scans a lagging task's unprocessed records for their earliest timestamp.
+/// </summary>
 public sealed class LookaheadTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private const string Topic = "ahead";

@@ -11,13 +11,13 @@ public sealed class EagerBroker() : MilenaFixture(new TestBrokerOptions
     Settings = new Dictionary<string, string> { ["log.retention.check.interval.ms"] = "100" },
 });
 
-/// <summary>Windows of events that are older than brokers would keep them.</summary>
+/// <summary>Tests windows whose event times are older than a time-based changelog retention would allow.</summary>
 public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroker>
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
     private static readonly DateTimeOffset LongAgo = new(DateTime.UtcNow.Date.AddDays(-20));
 
-    /// <summary>As earlier versions, and Kafka Streams, make the changelog of windows of a day.</summary>
+    /// <summary>The changelog settings that earlier versions and Kafka Streams use for one-day windows.</summary>
     private static readonly Dictionary<string, string> TimeBasedRetention = new()
     {
         ["cleanup.policy"] = "compact,delete",
@@ -50,7 +50,7 @@ public sealed class OldEventTests(EagerBroker milena) : IClassFixture<EagerBroke
             Assert.Equal(3, await CountAsync(LongAgo, LongAgo, LongAgo));
         }
 
-        // When a second record has been deleted, the broker has looked at all topics since the first.
+        // Two successive deletions in another topic prove that a full retention pass has covered the changelog.
         var witness = new TopicPartition($"{_id}-witness", 0);
         await Client.Admin.CreateTopicAsync(witness.Topic, 1, configs: TimeBasedRetention);
         for (var deleted = 1; deleted <= 2; deleted++)

@@ -133,10 +133,10 @@ public sealed class PartitionQueryTests(BrokerFixture milena) : IClassFixture<Br
         });
         await using var active = Start("a1");
         await active.WhenRunningAsync(Deadline);
-        await using var near = Start("a2");
-        await WhenCopiedAsync(near, "a2");
-        await using var far = Start("b1");
-        await WhenCopiedAsync(far, "b1");
+        await using var sameZone = Start("a2");
+        await WhenCopiedAsync(sameZone, "a2");
+        await using var otherZone = Start("b1");
+        await WhenCopiedAsync(otherZone, "b1");
 
         Task WhenCopiedAsync(StreamsApplication app, string name) => Wait.WhenAsync(
             () => Task.WhenAny(app.NextChange(), milena.Broker.NextChangeAsync()),

@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>An instance in a process of its own stands still, while another one goes on with its tasks.</summary>
+/// <summary>Suspends an instance's process while another instance takes over its tasks.</summary>
 [Trait("Set", "Full")]
 public sealed class PausedInstanceTests
 {
@@ -29,13 +29,13 @@ public sealed class PausedInstanceTests
             await Wait.WhenAsync(
                 broker.NextChangeAsync, () => ReadChangelogAsync(client), state => state.Count == Keys);
 
-            // Again and again, so that it has state to write when it is stopped.
+            // Keep sending, so that the instance has unwritten state when it is suspended.
             for (var since = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5);)
             {
                 await SendRoundAsync();
             }
 
-            // The session has to end in real time: the instance tells by its own clock that it has stood still.
+            // The session must expire in real time, because the instance detects the suspension with its own clock.
             BenchStreams.Signal(sleeper, "-STOP");
             var builder = new StreamsBuilder();
             builder.Stream<string, string>("load").GroupByKey().Count("counts");
@@ -50,7 +50,7 @@ public sealed class PausedInstanceTests
             }
 
             BenchStreams.Signal(sleeper, "-CONT");
-            // It is a member again when it has given up what it had.
+            // The instance rejoins the group only after it has discarded its old tasks.
             await broker.WhenAsync(
                 async () => (await client.Admin.DescribeGroupAsync("still")).Members.Sum(
                     member => member.Partitions.Count)

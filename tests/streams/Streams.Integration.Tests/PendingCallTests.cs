@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>Calls of services that have not ended when their task commits, stops or pauses.</summary>
+/// <summary>Tests async calls that are still pending when their task commits, stops or pauses.</summary>
 public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
@@ -35,7 +35,7 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
             _ => input.Peek((_, _) => _reached.SetResult()),
         };
         caused.MapValuesAsync(QueryAsync).To(Output);
-        // No time passes: the only commit is that of the stop, and it waits for the call however long that takes.
+        // The clock is frozen, so the only commit happens at shutdown, and its wait for the call cannot time out.
         await using var app = await StartAsync(
             new StreamsOptions
             {
@@ -94,16 +94,16 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         };
         await (await StartAsync(options)).DisposeAsync();
         Assert.Equal(0, await SumCommittedOffsetsAsync());
-        Assert.Equal(0, await LoggedAsync());
+        Assert.Equal(0, await GetChangelogEndOffsetAsync());
 
         _results.SetResult();
         await using var app = _builder.Start(Client, _id, options);
         await using var reader = Client.CreateConsumer<string, string>([Output], group: null);
         Assert.Equal("order", (await reader.NextAsync(Deadline)).Value);
         await app.DisposeAsync();
-        Assert.Equal(cause == "schedule" ? 0 : 1, await LoggedAsync());
+        Assert.Equal(cause == "schedule" ? 0 : 1, await GetChangelogEndOffsetAsync());
 
-        async Task<long?> LoggedAsync()
+        async Task<long?> GetChangelogEndOffsetAsync()
         {
             var changelog = new Model.TopicPartition($"{_id}-seen-changelog", 0);
             var wanted = new Dictionary<Model.TopicPartition, OffsetSpec> { [changelog] = OffsetSpec.Latest };

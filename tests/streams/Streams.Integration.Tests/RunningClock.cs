@@ -3,12 +3,12 @@ using Microsoft.Extensions.Time.Testing;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// A clock for running applications, whose waits must end by themselves. Advancing it adds to elapsed times, and fires
-/// no timer.
+/// A test clock that also runs in real time, so that an application's timers fire without help from the test.
+/// Advancing it manually increases elapsed time, but does not fire timers.
 /// </summary>
 /// <param name="speed">
-/// How many times faster than the machine's its elapsed times and timers run. With 0 no time elapses, and timers run as
-/// usual. The date is the machine's.
+/// The factor by which elapsed time and timers are accelerated. Zero freezes elapsed time and runs timers at normal
+/// speed. <see cref="GetUtcNow"/> always returns the system time.
 /// </param>
 internal sealed class RunningClock(int speed = 1) : FakeTimeProvider
 {

@@ -6,7 +6,7 @@ using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>The web application on the package's page, which <c>tests/streams/Streams.Sample</c> is, started twice.</summary>
+/// <summary>Runs two instances of <c>tests/streams/Streams.Sample</c>, the web application on the package page.</summary>
 [Trait("Set", "Full")]
 public sealed class SampleShopTests
 {
@@ -58,7 +58,7 @@ public sealed class SampleShopTests
         }
     }
 
-    /// <summary>Asks again while tasks move, and their state is fetched.</summary>
+    /// <summary>Retries the request, because it can fail while tasks migrate and restore their state.</summary>
     private static Task UntilResponseAsync(HttpClient http, string url, HttpStatusCode status, string text) =>
         Wait.UntilAsync(() => GetAsync(http, url), response => response == (status, text), expected: $"{url} gives {status} {text}");
 

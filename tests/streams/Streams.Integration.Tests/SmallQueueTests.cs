@@ -15,8 +15,8 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
         var client = milena.Broker.Client;
         await client.Admin.CreateTopicAsync("a", 2);
         await client.Admin.CreateTopicAsync("b", 2);
-        var wrong = new ConcurrentQueue<string>();
-        var last = new ConcurrentDictionary<string, long>();
+        var mismatches = new ConcurrentQueue<string>();
+        var latestCounts = new ConcurrentDictionary<string, long>();
         var failures = new ConcurrentDictionary<string, int>();
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("a").Merge(builder.Stream<string, string>("b")).GroupByKey()
@@ -24,7 +24,7 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
             {
                 if (value != ValueOf(key, count))
                 {
-                    wrong.Enqueue($"{key} after {count}: {value[..Math.Min(20, value.Length)]}");
+                    mismatches.Enqueue($"{key} after {count}: {value[..Math.Min(20, value.Length)]}");
                 }
 
                 return count + 1;
@@ -41,7 +41,7 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
                     }
                 }
 
-                last[key] = count;
+                latestCounts[key] = count;
             });
         var disk = Directory.CreateTempSubdirectory("milena-small-");
         var state = Directory.CreateTempSubdirectory("milena-small-");
@@ -68,12 +68,13 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
                 select client.SendAsync(topic, key, ValueOf(key, round)).AsTask());
             await using var app = builder.Start(client, "small", options);
             await app.WhenAsync(
-                () => !wrong.IsEmpty || last.Count(pair => pair.Value == half * Rounds / 2) >= 2 * Keys);
+                () => !mismatches.IsEmpty || latestCounts.Count(pair => pair.Value == half * Rounds / 2) >= 2 * Keys);
         }
 
         disk.Delete(recursive: true);
         state.Delete(recursive: true);
-        Assert.Empty(wrong);
+        Assert.Empty(mismatches);
+        // Two keys have failed, each at the counts 10 and 20.
         Assert.Equal(4, failures.Count);
     }
 

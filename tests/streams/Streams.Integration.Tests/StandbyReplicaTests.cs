@@ -5,14 +5,14 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>An instance falls silent as a killed one does, and another one has copies of its tasks.</summary>
+/// <summary>Cuts an instance off from the broker, as if killed, while another instance has standby replicas.</summary>
 [Trait("Set", "Full")]
 public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private const int Keys = 5000;
     private const int Partitions = 4;
 
-    /// <summary>The session of the instance that falls silent. The test skips it on the broker's clock.</summary>
+    /// <summary>The session timeout of the disconnected instance. The test advances the broker's clock past it.</summary>
     private static readonly TimeSpan Session = TimeSpan.FromMinutes(1);
 
     private readonly Recorded<ApiKey> _rejected = [];
@@ -53,13 +53,13 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
             Consumer = options.Consumer with { SessionTimeout = 10 * Session },
             OnRestoring = progress => restored[progress.Partition] = progress,
         });
-        // It takes half of the tasks over when it has copied their state, and goes on copying that of the others.
+        // The new instance takes over half of the tasks once it has caught up, and keeps standbys for the other half.
         await app.WhenAsync(
             () => restored.Count == Partitions / 2
                 && app is { State: StreamsState.Running, Copies.Count: Partitions / 2 }
                 && app.Copies.All(copy => copy.IsComplete && !restored.ContainsKey(copy.Partition)));
 
-        // Standbys respond where they are asked to.
+        // Standby replicas serve a query only if it sets withCopies.
         await app.WhenAsync(() => HasAllKeys(app.KeyValueStore<string, long>("counts", withCopies: true)));
         var counts = app.KeyValueStore<string, long>("counts");
         Assert.InRange(counts.Count, 1, Keys - 1);

@@ -7,7 +7,7 @@ using static Milena.Operations.Tests.Reference.ReferencePage;
 namespace Milena.Operations.Tests.Reference;
 
 /// <summary>
-/// The pages of settings, from the broker's tables, the modules' ports and <see cref="NodeSetting"/>.
+/// Generates the settings reference pages from the broker's tables, the modules' ports and <see cref="NodeSetting"/>.
 /// </summary>
 internal static partial class SettingPages
 {
@@ -16,8 +16,8 @@ internal static partial class SettingPages
     public static ReferencePage OfNodes()
     {
         var ports = NodeModules.All.SelectMany(module => module.Ports).Select(CreatePortSetting);
-        var own = NodeSetting.All.Concat(ports).OrderBy(setting => setting.Name, StringComparer.Ordinal).ToList();
-        var byEffect = Sorted(SettingTable.Broker.All)
+        var nodeSettings = NodeSetting.All.Concat(ports).OrderBy(setting => setting.Name, StringComparer.Ordinal).ToList();
+        var byHasEffect = Sorted(SettingTable.Broker.All)
             .ToLookup(setting => !SettingsWithoutEffect.Contains(setting.Name));
         string[] columns = ["Setting", "Default", "Values", "Dynamic", "Description"];
         return new ReferencePage("Node and broker settings")
@@ -31,7 +31,7 @@ internal static partial class SettingPages
                 "They are read at startup. The most common ones are also options of [`milena start`](commands.md#milena-start).")
             .Table(
                 NodeColumns,
-                own.Where(setting => setting.Name.StartsWith("milena.", StringComparison.Ordinal))
+                nodeSettings.Where(setting => setting.Name.StartsWith("milena.", StringComparison.Ordinal))
                     .Select(CreateNodeRow))
             .Heading("Broker settings")
             .Text("""
@@ -39,25 +39,25 @@ internal static partial class SettingPages
                 `connections.max.reauth.ms` apply to one listener with the prefix `listener.name.NAME.`, with the name in lower case.
                 A default in parentheses is Kafka's: it is reported to clients, but the value before it applies.
                 """)
-            .Table(columns, byEffect[true].Select(CreateBrokerRow))
+            .Table(columns, byHasEffect[true].Select(CreateBrokerRow))
             .Heading("Dynamic-only broker settings")
             .Text("These are set with `milena config set`, and never in a node's configuration.")
             .Table(columns, Sorted(DynamicBrokerSettings.RunTimeOnly).Select(CreateBrokerRow))
             .Heading("Broker settings without effect")
             .Text(
                 "A node checks their values, and logs that it ignores them. It also ignores connection limits with a listener's prefix.")
-            .Table(["Setting", "Default", "Effect"], byEffect[false].Select(RowWithoutEffect))
+            .Table(["Setting", "Default", "Effect"], byHasEffect[false].Select(RowWithoutEffect))
             .Heading("REST proxy settings")
             .Table(
                 NodeColumns,
-                own.Where(setting => setting.Name.StartsWith("kafka.rest.", StringComparison.Ordinal))
+                nodeSettings.Where(setting => setting.Name.StartsWith("kafka.rest.", StringComparison.Ordinal))
                     .Select(CreateNodeRow))
             .Heading("Connect settings")
             .Text("Keys that begin with `connect.` are [the worker's settings](../connect/settings.md).")
             .Heading("SQL settings")
             .Text(
                 "Keys that begin with `ksql.` are [the SQL server's settings](../sql/server.md). These also apply to statements:")
-            .Table(NodeColumns, own.Where(setting => setting.IsOfSql).Select(CreateNodeRow))
+            .Table(NodeColumns, nodeSettings.Where(setting => setting.IsOfSql).Select(CreateNodeRow))
             .Heading("Akka settings")
             .Text(
                 "Keys that begin with `akka.` override [the node's settings for Akka.NET](../../src/broker/Host/Actors/reference.conf).");
@@ -161,11 +161,14 @@ internal static partial class SettingPages
     }
 
     /// <summary>
-    /// Descriptions are plain text, because clients get them too. Here the names in them become code.
+    /// Formats the identifiers in a description as Markdown code. Descriptions are stored as plain text, because
+    /// clients receive them too.
     /// </summary>
+    /// <remarks>Split returns the captured identifiers at the odd indexes.</remarks>
     private static string FormatDescription(SettingDescription description) => string.Concat(
         Name().Split(description.Text).Select((part, index) => index % 2 == 1 ? Code(part) : Escape(part)));
 
+    // Matches a dotted name with an optional =value, a name that starts with __, or a ${placeholder}.
     [GeneratedRegex(@"(\b[a-z]+(?:\.[A-Za-z][\w-]*)+(?:=\w+)?|\b__\w+|\$\{[^}]*\})")]
     private static partial Regex Name();
 }

@@ -62,7 +62,7 @@ internal static class SqlFunctionPage
             .Select(
                 parameter =>
                     $"{parameter!["name"]} {parameter["type"]}{((bool)parameter["isVariadic"]! ? "..." : "")}".Trim());
-        // The fields of a structure are quoted with backticks, which would end the code.
+        // Struct field names are quoted with backticks, which would end the Markdown code span.
         return Code(
             $"({string.Join(", ", parameters)}) → {signature["returnType"]}".Replace(
                 "`", "", StringComparison.Ordinal));

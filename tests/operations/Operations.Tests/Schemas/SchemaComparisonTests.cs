@@ -63,6 +63,7 @@ public sealed class SchemaComparisonTests
         Assert.EndsWith("(expected: 4, found: 8)", problems[2].Reason, StringComparison.Ordinal);
     }
 
+    // Each letter is a line. In the result, "a=a" is an unchanged row and "old|new" is a changed row.
     [Theory]
     [InlineData("a b c", "a b c", "a=a b=b c=c")]
     [InlineData("a b c", "a x c", "a=a b|x c=c")]

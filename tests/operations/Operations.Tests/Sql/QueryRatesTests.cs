@@ -17,6 +17,8 @@ public sealed class QueryRatesTests
             [new(new("in", 0), 1_100, null), new(new("in", 1), 9_000, null), new(new("g-repartition", 0), 100, null)];
 
         Assert.Empty(AdvanceAndUpdate(0, [new(new("in", 0), 1_000, null), new(new("g-repartition", 0), 0, null)]));
+
+        // Partition 0 advances by 100 records in 10 seconds. The new partition and the repartition topic do not count.
         Assert.Equal(10, AdvanceAndUpdate(10, later)["Q"]);
         Assert.Equal(0, AdvanceAndUpdate(55, later)["Q"]);
         Assert.Empty(AdvanceAndUpdate(5, []));

@@ -5,6 +5,7 @@ namespace Milena.Operations.Tests.Sql;
 
 public sealed class ResultSeriesTests
 {
+    // Rows are separated by "|". The expected chart lines are written as "name=value,value"; null means no chart.
     [Theory]
     [InlineData(
         "TIMESTAMP DOUBLE",

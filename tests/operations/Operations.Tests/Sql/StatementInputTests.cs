@@ -2,7 +2,7 @@ using Milena.Operations.Sql;
 
 namespace Milena.Operations.Tests.Sql;
 
-/// <summary>What a user types into a field for SQL.</summary>
+/// <summary>Tests splitting the SQL editor's text into statements, and locating errors in a statement.</summary>
 public sealed class StatementInputTests
 {
     [Theory]

@@ -6,7 +6,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.Sso;
 
 /// <summary>
-/// A mock does what OpenIddict does not: it demands PKCE, uses Google's names, and quotes secrets in its errors.
+/// Tests the OAuth device flow against a mock provider. Unlike OpenIddict, the mock requires PKCE in this flow, uses
+/// Google's field names, and echoes secrets in its errors.
 /// </summary>
 public sealed class DeviceFlowTests
 {

@@ -19,7 +19,8 @@ using OpenIddict.Server.AspNetCore;
 namespace Milena.Operations.Tests.Sso;
 
 /// <summary>
-/// OpenIddict on loopback. It requires PKCE, takes each refresh token only once, and asks users only for their names.
+/// An OpenIddict server on loopback. It requires PKCE, accepts each refresh token only once, and logs users in by name
+/// without a password.
 /// </summary>
 public sealed class IdentityProvider : IAsyncDisposable
 {
@@ -57,13 +58,14 @@ public sealed class IdentityProvider : IAsyncDisposable
 
     public ConcurrentDictionary<string, string[]> Groups { get; } = new();
 
-    /// <summary>Such as <c>refresh_token ada</c>, <c>revoke ada</c> and <c>logout ada</c>.</summary>
+    /// <summary>The handled requests, such as <c>refresh_token ada</c>, <c>revoke ada</c>, <c>logout ada</c>.</summary>
     public Recorded<string> Events { get; } = new();
 
     public bool IsDown { get; set; }
 
     /// <summary>
-    /// Registers the clients <c>console</c>, <c>cli</c> and <c>other</c>, whose access tokens are not for Milena.
+    /// Registers the clients <c>console</c>, <c>cli</c> and <c>other</c>, and starts the server. Only the access tokens
+    /// of <c>cli</c> have Milena as their audience.
     /// </summary>
     public async Task StartAsync(params Uri[] consoles)
     {

@@ -22,6 +22,7 @@ public sealed partial class SingleSignOnTests
             OperatingSystem.IsLinux()
                 && File.GetUnixFileMode(LoginFile) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
 
+        // Three concurrent commands share a single token renewal.
         await MakeRenewalDueAsync();
         string[] commands =
             ["topic list", $"schema subjects --registry {node.Registry}", $"connect status --worker {node.Connect}"];
@@ -31,6 +32,7 @@ public sealed partial class SingleSignOnTests
         Assert.Single(Provider.Events, "refresh_token cleo");
         (await RunAsync($"sql --server {node.Sql} -e SHOW\tSTREAMS;")).EnsureSuccess();
 
+        // The token is not sent to a server that was not named at login.
         await using var other = await MockHttpServer.StartAsync(
             context => context.Response.WriteAsync($"[\"{context.Request.Headers.Authorization.Count}-credentials\"]"));
         Assert.Contains(
@@ -53,6 +55,7 @@ public sealed partial class SingleSignOnTests
         Assert.False(File.Exists(LoginFile));
         Assert.Equal(0, (await RunLoginAsync("dora", "--client-id other --token-type id")).ExitCode);
 
+        // While the provider is down, the saved token is used until it expires.
         Provider.IsDown = true;
         var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
         var store = new LoginStore(LoginFile, time);

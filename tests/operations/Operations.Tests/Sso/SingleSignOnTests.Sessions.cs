@@ -46,6 +46,7 @@ public sealed partial class SingleSignOnTests
         Assert.Equal(ProxiedConsole.Url, console.Location);
         Assert.True(Assert.Single(console.Cookies.GetCookies(ProxiedConsole.Url)) is { Secure: true, HttpOnly: true });
 
+        // A logout request without the session's grant is ignored.
         var grant = await console.GetAsync("sso/grant");
         await console.GetAsync("sso/logout");
         Assert.Equal(grant, await console.GetAsync("sso/grant"));

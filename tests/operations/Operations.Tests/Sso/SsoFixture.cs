@@ -15,7 +15,7 @@ public sealed class SsoFixture : IAsyncLifetime
 {
     public IdentityProvider Provider { get; } = new();
 
-    /// <summary>Another site than the provider's, so that the browser's rules for cookies apply.</summary>
+    /// <summary>The console's URL. Its host differs from the provider's, so cross-site cookie rules apply.</summary>
     public Uri Console { get; } = new($"http://localhost:{FreePorts.One()}");
 
     public ServiceNode Node { get; private set; } = null!;

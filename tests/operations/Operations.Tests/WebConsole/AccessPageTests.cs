@@ -39,8 +39,8 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         await ClickAsync(page, "Delete the ACL: allow User:vera read on the group 'vera*'");
         await ClickAsync(page, "Delete");
         await page.WhenNoticeIsShownAsync("The ACL is deleted.");
-        var left = await own.Closed.Client.Admin.DescribeAclsAsync(new(Principal: "User:vera"));
-        Assert.Equal(["orders", "vera-1"], left.Select(rule => rule.ResourceName).Order());
+        var remainingAcls = await own.Closed.Client.Admin.DescribeAclsAsync(new(Principal: "User:vera"));
+        Assert.Equal(["orders", "vera-1"], remainingAcls.Select(rule => rule.ResourceName).Order());
     }
 
     [SkippableFact]
@@ -83,8 +83,8 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         await FillAsync(page, ("Bytes written per second", ""));
         await ClickAsync(page, "Save");
         await Expect(page.GetByText("Bytes written per second: 1,000")).ToBeHiddenAsync();
-        var left = Assert.Single(await console.Client.Admin.DescribeQuotasAsync(new QuotaEntity("ulla"))).Value;
-        Assert.Equal([new("consumer_byte_rate", 2000)], left);
+        var remainingQuotas = Assert.Single(await console.Client.Admin.DescribeQuotasAsync(new QuotaEntity("ulla"))).Value;
+        Assert.Equal([new("consumer_byte_rate", 2000)], remainingQuotas);
         await ClickAsync(page, "Delete the quotas of user ulla");
         await ClickAsync(page, "Delete");
         await Expect(page.GetByText("There are no quotas")).ToBeVisibleAsync();
@@ -101,7 +101,7 @@ public sealed class AccessPageTests(ConsoleFixture console, AccessPageTests.OwnN
         }
     }
 
-    /// <summary>A node whose rules no other class changes.</summary>
+    /// <summary>A dedicated node that requires login, so that no other test class changes its ACLs.</summary>
     public sealed class OwnNode : IAsyncLifetime
     {
         public ClosedNode Closed { get; private set; } = null!;

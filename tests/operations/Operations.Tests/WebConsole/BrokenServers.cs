@@ -22,7 +22,7 @@ internal sealed class BrokenServers : IDisposable
     /// <summary>Bound and not listening: connections are refused, and no other process gets the port.</summary>
     public EndPoint Away => _away.LocalEndPoint!;
 
-    /// <summary>Serves every login as PostgreSQL serves a wrong password.</summary>
+    /// <summary>Answers every login with PostgreSQL's wrong-password error.</summary>
     public EndPoint Rejecting => _rejecting.LocalEndpoint;
 
     public void Dispose()
@@ -38,9 +38,11 @@ internal sealed class BrokenServers : IDisposable
         var request = new byte[4096];
         while (await stream.ReadAsync(request) == LengthOfTlsRequest)
         {
+            // "N" declines encryption.
             await stream.WriteAsync("N"u8.ToArray());
         }
 
+        // An ErrorResponse message: the type 'E', a 4-byte length, then the severity, SQLSTATE and message fields.
         byte[] error = [(byte)'E', 0, 0, 0, 0, .. "SFATAL\0VFATAL\0C28P01\0Mpassword authentication failed\0\0"u8];
         BinaryPrimitives.WriteInt32BigEndian(error.AsSpan(1), error.Length - 1);
         await stream.WriteAsync(error);

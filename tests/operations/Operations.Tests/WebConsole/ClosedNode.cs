@@ -7,7 +7,7 @@ using Milena.Support;
 namespace Milena.Operations.Tests.WebConsole;
 
 /// <summary>
-/// A node whose console asks for a login. Its client within the process is a super user, and prepares the tests.
+/// A node whose console requires login. Tests set up their data with its in-process client, which is a super user.
 /// </summary>
 /// <remarks>
 /// The console has two other clusters: "open" without logins, and "closed", which is this node's own listener.
@@ -31,12 +31,12 @@ public sealed class ClosedNode : IAsyncDisposable
     public MilenaClient Client => _node.Client;
 
     /// <summary>
-    /// The address of a page with a login in it, which the browser keeps as if the user had typed it.
+    /// Returns a page URL with embedded credentials, which the browser caches as if the user had typed them.
     /// </summary>
     public string AddressOf(string user, string path) => $"http://{user}:{Password}@{Console.Authority}/{path}";
 
     /// <summary>
-    /// Lets a user open the console, with further rights on topics whose names begin with the user's.
+    /// Allows a user to open the console, and grants the operations on topics prefixed with the user's name.
     /// </summary>
     public async Task AllowAsync(string user, params AclOperation[] operations) => (await Client.Admin.CreateAclsAsync(
     [
@@ -48,6 +48,7 @@ public sealed class ClosedNode : IAsyncDisposable
 
     public async Task<IPage> OpenAsync(ConsoleFixture browser, string user, string path)
     {
+        // Load a static file first, so that the browser caches the credentials.
         var page = await browser.OpenAsync(AddressOf(user, "assets/milena.svg"));
         await page.GotoAsync(new Uri(Console, path).AbsoluteUri);
         return page;

@@ -6,8 +6,8 @@ using Xunit.Sdk;
 namespace Milena.Operations.Tests.WebConsole;
 
 /// <summary>
-/// Closes the browser windows of a test after it. An open page goes on asking the node and drawing, which slows all
-/// later tests.
+/// Closes a test's browser windows when the test ends. An open page keeps polling the node and rendering, which slows
+/// all later tests.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class ClosesWindowsAttribute : BeforeAfterTestAttribute
@@ -16,7 +16,7 @@ internal sealed class ClosesWindowsAttribute : BeforeAfterTestAttribute
 
     public static void Opened(IBrowserContext window) => Windows.Enqueue(window);
 
-    // On the thread pool, because xunit's own threads are few, and this one is blocked.
+    // Runs on the thread pool, because xunit has few threads and this method blocks one of them.
     public override void After(MethodInfo methodUnderTest) => Task.Run(async () =>
     {
         while (Windows.TryDequeue(out var window))

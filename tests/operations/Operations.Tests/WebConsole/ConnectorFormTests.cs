@@ -24,7 +24,7 @@ public sealed class ConnectorFormTests(ConsoleFixture console) : IDisposable
         await Expect(page.Locator(".gallery > a")).ToHaveCountAsync(1);
         await page.GetByRole(AriaRole.Link, new() { Name = "Lines of a file" }).ClickAsync();
 
-        // What is missing is said at its field.
+        // Submitting the empty form reports the missing settings.
         await page.GetByRole(AriaRole.Button, new() { Name = "Start connector" }).ClickAsync();
         await Expect(page.GetByText("Settings that need a change: Connector name, file, topic")).ToBeVisibleAsync();
 
@@ -91,13 +91,13 @@ public sealed class ConnectorFormTests(ConsoleFixture console) : IDisposable
 
         var tape = new ConnectorPlugin("com.acme.TapeSinkConnector", "sink", "1");
         Assert.Equal(new PluginLabel(tape, "Tape Sink", tape.Class), PluginLabel.Of(tape));
-        var namesake = new ConnectorPlugin("Acme.HttpSink", "sink", "1")
+        var pluginWithBuiltInName = new ConnectorPlugin("Acme.HttpSink", "sink", "1")
         {
             IsInstalled = true,
             Title = "Acme",
             Description = "Calls Acme.",
         };
-        Assert.Equal(new PluginLabel(namesake, "Acme", "Calls Acme."), PluginLabel.Of(namesake));
+        Assert.Equal(new PluginLabel(pluginWithBuiltInName, "Acme", "Calls Acme."), PluginLabel.Of(pluginWithBuiltInName));
     }
 
     private static async Task FillAsync(IPage page, string label, string value)

@@ -9,8 +9,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.WebConsole;
 
 /// <summary>
-/// A node with all its services, and a browser. Tests name their topics, groups and subjects after themselves, since
-/// they share both.
+/// A node with all its services, and a browser. All tests share them, so each test uses unique names for its topics,
+/// groups and subjects.
 /// </summary>
 [CollectionDefinition(Name)]
 [ClosesWindows]
@@ -19,7 +19,7 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
     public const string Name = "console";
 
     /// <summary>
-    /// The headless shell comes first: it draws the same pages without a browser's own, for half of the processor time.
+    /// The headless shell is preferred: it renders the same pages as a full browser in half the CPU time.
     /// </summary>
     private static readonly string[] BrowserNames =
         ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "chrome"];
@@ -67,7 +67,7 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
         Assertions.SetDefaultExpectTimeout((float)Wait.Timeout.TotalMilliseconds);
         await window.AddInitScriptAsync(PageActions.SetupScript);
 
-        // A survey that the test before has left would lack this test's topics, until the page loads again.
+        // Invalidate the cluster snapshot cached during the previous test, because it lacks this test's topics.
         var console = _node.Node.Context.Get<ConsoleService>();
         await console.LoadAsync();
         console.Server!.History!.Changed();
@@ -77,8 +77,8 @@ public sealed class ConsoleFixture : ICollectionFixture<ConsoleFixture>, IAsyncL
     }
 
     /// <summary>
-    /// The SQL editor of a new window, once its script has drawn the empty text. Keys that are pressed earlier run
-    /// nothing.
+    /// Returns the SQL editor of a new window after the editor's script has initialized. Key presses before that point
+    /// would not run a statement.
     /// </summary>
     public static async Task<ILocator> SqlEditorAsync(IPage page)
     {

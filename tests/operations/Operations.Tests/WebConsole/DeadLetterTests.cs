@@ -37,6 +37,8 @@ public sealed class DeadLetterTests(ConsoleFixture console)
             new(AclResourceType.Topic, "letters", "User:vera", AclOperation.Read),
         ]);
         await node.Client.Admin.EnsureTopicsAsync([new NewTopic("orders", 3), new NewTopic("letters")]);
+
+        // The value is not valid JSON, so the sink writes the record to its dead letter topic.
         KeyValuePair<string, byte[]?>[] headers =
             [new("h", [0xFF, 0]), new("h", null), new("h", []), CreateErrorHeader("topic", "earlier")];
         await node.Client.Producer.SendAsync("orders", [0xFE], [0, 0xFF], headers, partition: 2);
@@ -59,6 +61,7 @@ public sealed class DeadLetterTests(ConsoleFixture console)
         await using var orders = node.Client.CreateConsumer<byte[], byte[]>(["orders"], group: null);
         var original = (await orders.NextBatchAsync(Wait.Token()))[0];
 
+        // Vera lacks the Write permission and cannot resend the record. Ada is a super user.
         var page = await OpenAsync("vera");
         await Expect(page.Locator(".mud-alert")).ToContainTextAsync("Write");
         await Expect(page.GetByRole(AriaRole.Article).GetByRole(AriaRole.Button)).ToHaveCountAsync(0);
@@ -69,12 +72,12 @@ public sealed class DeadLetterTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Send again" }).ClickAsync();
         await Expect(page.GetByText("Sent again, at offset 1")).ToBeVisibleAsync();
 
-        var again = (await orders.NextBatchAsync(Wait.Token()))[0];
-        Assert.Equal((2, original.Timestamp), (again.Partition, again.Timestamp));
-        Assert.Equal(original.Key, again.Key);
-        Assert.Equal(original.Value, again.Value);
-        Assert.Equal(headers.Select(header => header.Key), again.Headers.Select(header => header.Key));
-        Assert.Equal(headers.Select(header => header.Value), again.Headers.Select(header => header.Value));
+        var resent = (await orders.NextBatchAsync(Wait.Token()))[0];
+        Assert.Equal((2, original.Timestamp), (resent.Partition, resent.Timestamp));
+        Assert.Equal(original.Key, resent.Key);
+        Assert.Equal(original.Value, resent.Value);
+        Assert.Equal(headers.Select(header => header.Key), resent.Headers.Select(header => header.Key));
+        Assert.Equal(headers.Select(header => header.Value), resent.Headers.Select(header => header.Value));
 
         async Task<IPage> OpenAsync(string user)
         {
@@ -144,7 +147,7 @@ public sealed class DeadLetterTests(ConsoleFixture console)
     private static Dictionary<string, string?> ParseSettings(params string[] settings) =>
         settings.Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => (string?)parts[1]);
 
-    /// <summary>Writes a dead letter, and returns its sink as Kafka's worker describes one.</summary>
+    /// <summary>Writes a dead letter, and returns its sink's details as a Kafka Connect worker reports them.</summary>
     private async Task<ConnectorDetails> WriteDeadLetterAsync(string topics, KeyValuePair<string, byte[]?>[] headers)
     {
         await console.Client.Producer.SendAsync(

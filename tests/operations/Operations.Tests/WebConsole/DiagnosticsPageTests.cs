@@ -22,24 +22,24 @@ public sealed class DiagnosticsPageTests(ConsoleFixture console)
         {
             Subject = new(SubjectKind.Connector, "<b>shop</b>"),
         };
-        IReadOnlyList<Alert> present = [new("FailedConnectors shop", finding, DateTimeOffset.UtcNow.AddHours(-3))];
+        IReadOnlyList<Alert> activeAlerts = [new("FailedConnectors shop", finding, DateTimeOffset.UtcNow.AddHours(-3))];
         await using var server = await ConsoleServer.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
         server.Open(new ClusterClients(console.Client, null, null,
             null)
-        { Judge = (_, _) => Task.FromResult(new HealthReport(present, IsCurrent: true)) });
+        { Judge = (_, _) => Task.FromResult(new HealthReport(activeAlerts, IsCurrent: true)) });
         var page = await console.OpenAsync(new Uri(server.Address, "alerts").AbsoluteUri);
         await Expect(page.Locator(".finding"))
             .ToHaveTextAsync("Connector failure: <b>shop</b> serious, seen for 3 h It has <i>failed</i>. Restart it.");
         await Expect(page.Locator(".console-menu .alert-badge.danger-serious")).ToHaveTextAsync("1");
-        present = [.. Enumerable.Range(0, 103).Select(number => present[0] with { Id = $"{number}" })];
+        activeAlerts = [.. Enumerable.Range(0, 103).Select(number => activeAlerts[0] with { Id = $"{number}" })];
         await page.ReloadAsync();
         await Expect(page.GetByText("And 3 more.")).ToBeVisibleAsync();
         await Expect(page.Locator(".alert-badge")).ToHaveTextAsync("99+");
-        present = [];
+        activeAlerts = [];
         await page.ReloadAsync();
         await Expect(page.GetByText("queries and groups are healthy")).ToBeVisibleAsync();
         await Expect(page.Locator(".alert-badge")).ToHaveCountAsync(0);
-        // It would go on to look for the server, whose port may be another test's by then.
+        // An open page would keep reconnecting to the server's port, which another test may reuse.
         await page.Context.CloseAsync();
     }
 }

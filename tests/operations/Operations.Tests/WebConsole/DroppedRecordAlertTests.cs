@@ -72,6 +72,7 @@ public sealed class DroppedRecordAlertTests(ConsoleFixture browser) : IDisposabl
             },
             () => metrics);
 
+        // These valid records bring the ratio of dropped records below 1%.
         await SendAsync(node, "1", 20_000);
 
         await WhenAlertedAsync($"resolved DroppedRecords query {query}");

@@ -12,7 +12,8 @@ using Milena.Support;
 namespace Milena.Operations.Tests.WebConsole;
 
 /// <summary>
-/// A web site can make its own name resolve to a node's address. Its pages must not reach any HTTP service that way.
+/// Tests protection against DNS rebinding, in which a web site resolves its own host name to a node's address. The
+/// site's pages must not be able to reach any HTTP service of the node.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ForeignHostTests
@@ -28,7 +29,7 @@ public sealed class ForeignHostTests
     private static readonly ServicePort[] Ports =
         [RegistryModule.Port, RestModule.Port, ConnectModule.Port, SqlModule.Port, ConsoleModule.Port];
 
-    /// <summary>The headers of one request in each line.</summary>
+    /// <summary>Requests that a web page could send. Each entry lists one request's headers.</summary>
     private static readonly string[] PageRequests =
     [
         Browser,

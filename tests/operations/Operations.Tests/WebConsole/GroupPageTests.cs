@@ -27,7 +27,7 @@ public sealed class GroupPageTests(ConsoleFixture console)
 
         var page = await console.OpenAsync("groups", zone: "Europe/Berlin");
         await page.GetByLabel("Search by name").EnterAsync("lagging r");
-        // The search stands in the address once it is under way.
+        // The URL contains the search text once the search has started.
         await page.WaitForURLAsync(address => address.Contains("lagging", StringComparison.Ordinal));
         await page.GetByRole(AriaRole.Row, new() { Name = "lagging readers/1 classic Empty 0 2 " })
             .GetByRole(AriaRole.Link)

@@ -16,7 +16,7 @@ using Milena.Support;
 
 namespace Milena.Operations.Tests.WebConsole;
 
-/// <summary>Breaks each kind of thing around a real node, and reads what all places say of it.</summary>
+/// <summary>Causes each kind of failure on a real node, and verifies that all health views agree.</summary>
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
 public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposable
@@ -44,12 +44,14 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 "old", "a"u8.ToArray(), "news"u8.ToArray(), timestamp: DateTimeOffset.UtcNow.AddHours(-1));
         }
 
+        // Two groups without members lag behind a record that is one hour old.
         foreach (var group in new[] { "billing", "connect-password" })
         {
             (await client.Admin.AlterGroupOffsetsAsync(
                 group, new Dictionary<TopicPartition, long> { [new("old", 0)] = 0 })).ThrowIfFailed();
         }
 
+        // Four connectors fail: two on an unreachable server, one on its password and one on its converter.
         string[] sink = ["topics=orders", "key.converter=StringConverter", "value.converter.schemas.enable=false"];
         await CreateConnectorAsync(
             "store",
@@ -82,6 +84,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 .. sink, "connector.class=FileStreamSinkConnector", $"file={Path.Combine(_certificates.Folder, "out")}",
                 "value.converter=io.confluent.connect.avro.AvroConverter",
             ]);
+
+        // Two queries fail: the sum overflows DECIMAL(3, 1), and the copy loses its source topic.
         await RunAsync(
             "sql", $"{node.Sql}", "-e",
             "SET 'auto.offset.reset'='earliest'; CREATE STREAM s (k STRING KEY, v DECIMAL(3, 1)) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON'); "
@@ -90,8 +94,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 + "CREATE STREAM copy AS SELECT * FROM gone;");
         await client.Admin.DeleteTopicAsync("gone");
 
-        var certificate = "warning: The certificate of the listener PLAINTEXT of broker 1 expires";
-        var late = "warning: The group billing has no members";
+        var certificateWarning = "warning: The certificate of the listener PLAINTEXT of broker 1 expires";
+        var idleGroupWarning = "warning: The group billing has no members";
         await WaitUntilAllViewsShowAsync(
             page,
             "serious: The connector store is retrying since",
@@ -100,12 +104,12 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             "serious: The connector schema has failed",
             "serious: The query CTAS_SUMS_. has failed",
             "serious: The query CSAS_COPY_. has failed",
-            certificate,
-            late);
+            certificateWarning,
+            idleGroupWarning);
         Assert.DoesNotContain("connect-password", await RunDoctorAsync());
 
-        // A fixed fault disappears from every view. A full disk comes last, because it refuses the records of
-        // connectors too.
+        // A fixed fault disappears from every view. The full disk is tested last, because the broker then rejects the
+        // connectors' records too.
         await RunAsync("connect", "delete", "store", "database", "password", "--yes", "--worker", $"{_node.Connect}");
         await RunAsync(
             "connect", "apply", "schema", "--set", "value.converter=StringConverter", "--worker", $"{_node.Connect}");
@@ -114,10 +118,10 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             async () => (await _http.GetStringAsync($"{_node.Health}metrics"))
                 .Contains("status=\"paused\"} 1", StringComparison.Ordinal),
             () => "the metrics call the query paused");
-        await WaitUntilAllViewsShowAsync(page, certificate, late, "warning: The group connect-password has no members");
+        await WaitUntilAllViewsShowAsync(page, certificateWarning, idleGroupWarning, "warning: The group connect-password has no members");
         (await client.Admin.DeleteGroupsAsync(["billing", "connect-password"])).ThrowIfFailed();
         await client.Admin.AlterConfigAsync(ConfigResource.Broker(1), DiskReserve.Setting, $"{1L << 60}");
-        await WaitUntilAllViewsShowAsync(page, "serious: Broker 1 refuses records", certificate);
+        await WaitUntilAllViewsShowAsync(page, "serious: Broker 1 refuses records", certificateWarning);
 
         await page.Context.CloseAsync();
     }
@@ -130,8 +134,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     }
 
     /// <summary>
-    /// The findings in order. Those of the machine's real disk are left out, and so are figures that change between two
-    /// looks.
+    /// Sorts the findings, drops those about the machine's real disk, and masks the free space, which changes between
+    /// reads.
     /// </summary>
     private static List<string> NormalizeFindings(IEnumerable<string> findings) =>
     [
@@ -156,6 +160,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     [GeneratedRegex(@"\d+ MiB free")]
     private static partial Regex FreeSpace();
 
+    // Matches an alert's severity sample, and looks ahead to the sample with the same ID for the problem and remedy.
     [GeneratedRegex(
         """alert\{id="(?<id>[^"]*)",danger="(?<danger>\w+)"\}(?=.*\{id="\k<id>",problem="(?<problem>[^\n]*)",remedy="(?<remedy>[^\n]*)"\})""",
         RegexOptions.Singleline)]
@@ -188,7 +193,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     }
 
     /// <summary>
-    /// Waits until the result has these findings and no others, and every place shows it word for word.
+    /// Waits until exactly the findings in <paramref name="patterns"/> are active, and every view shows the same text.
     /// </summary>
     private async Task WaitUntilAllViewsShowAsync(IPage page, params string[] patterns)
     {
@@ -224,7 +229,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
                 }
 
                 var status = Lines(await RunAsync("connect", "status", "--worker", $"{_node.Connect}"));
-                // The doctor adds what it thinks of the machine and of the setup.
+                // Ignore the doctor command's additional findings about the machine and the setup.
                 var doctor = Lines(await RunDoctorAsync())
                     .Where(line => !Regex.IsMatch(line, @"^(notice: |\w+: (A process may|The machine has))"));
                 var alerts = await ReadPageFindingsAsync(page, "alerts");

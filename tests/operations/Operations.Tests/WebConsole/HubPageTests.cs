@@ -39,7 +39,7 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         PackSay("1.0.0");
         await Task.WhenAll(_members[..3].Select(member => StartAsync(member, hasFeed: member.Id == 1)));
 
-        // A super user that is no installer reads about the package, and gets no button.
+        // A super user who is not listed as an installer can view the package, but cannot install it.
         var page = await OpenAsync("sam", _members[0]);
         await Expect(Card(page, "Acme.Say")).ToContainTextAsync("Says things.");
         await Expect(page.GetByText("only the users in milena.connect.hub.installers")).ToBeVisibleAsync();
@@ -49,6 +49,7 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
             await RunAsync(_members[0], "sam", 1, "install", "Acme.Say"),
             StringComparison.Ordinal);
 
+        // An installer cannot install a package without plug-ins. A valid package reaches all three nodes.
         page = await OpenAsync(Installer, _members[0]);
         var say = Card(page, "Acme.Say");
         await Button(Card(page, "Acme.Empty"), "Install").ClickAsync();
@@ -70,6 +71,7 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         await RemoveAsync(page, "1.0.0");
         await Expect(say).Not.ToContainTextAsync("1.0.0");
 
+        // The fourth node joins after the feed is emptied, so it must get the package from the cluster.
         Array.ForEach(_feed.GetFiles(), file => file.Delete());
         await StartAsync(_members[3], hasFeed: false);
         await Expect(say).ToContainTextAsync("1.1.0 Ready on nodes 1, 2, 3, 4");
@@ -77,7 +79,7 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         Assert.Contains(
             "have it ready: 1, 2, 3, 4", await RunAsync(_members[1], Installer, 0, "list"), StringComparison.Ordinal);
 
-        // The last version stays while a connector needs it.
+        // The last version cannot be removed while a connector uses it.
         var connector = new Uri(_members[3].Connect, "connectors/says/config");
         (await _http.PutAsJsonAsync(connector, SettingsOfSource())).EnsureSuccessStatusCode();
         await using var client = MilenaClient.Connect(_members[0].Process.Address);
@@ -152,20 +154,20 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
         };
     }
 
-    /// <summary>Runs the transform in the process of this very node.</summary>
+    /// <summary>Previews the transform on the given node until the response contains the expected text.</summary>
     private Task PreviewAsync(Member member, string expected)
     {
-        var last = "";
+        var lastResponse = "";
         var settings = SettingsOfSource();
         return Wait.UntilAsync(
             async () =>
             {
                 var preview = new Uri(member.Connect, "connector-plugins/FileStreamSource/preview?count=1");
                 using var response = await _http.PostAsJsonAsync(preview, settings);
-                last = await response.Content.ReadAsStringAsync();
-                return last.Contains(expected, StringComparison.Ordinal);
+                lastResponse = await response.Content.ReadAsStringAsync();
+                return lastResponse.Contains(expected, StringComparison.Ordinal);
             },
-            () => $"node {member.Id} answers '{expected}', not {last}");
+            () => $"node {member.Id} answers '{expected}', not {lastResponse}");
     }
 
     private async Task<IPage> OpenAsync(string user, Member member)

@@ -49,7 +49,7 @@ public sealed class LayoutTests(ConsoleFixture console)
         }
     }
 
-    /// <remarks>What is typed is searched for after a moment. The user may have followed a link by then.</remarks>
+    /// <remarks>A search starts after a short delay, during which the user may navigate to another page.</remarks>
     [SkippableFact]
     public async Task A_late_search_does_not_lead_back_to_its_list()
     {
@@ -81,8 +81,8 @@ public sealed class LayoutTests(ConsoleFixture console)
                 "The node does not respond. This page shows what it last knew, and reconnects by itself when the node is back.");
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
 
-        await using var again = await ConsoleServer.BindAsync(listen);
-        again.Open(clients);
+        await using var restartedServer = await ConsoleServer.BindAsync(listen);
+        restartedServer.Open(clients);
         await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
         await page.GetByRole(AriaRole.Navigation)
             .GetByRole(AriaRole.Link, new() { Name = "Groups", Exact = true })

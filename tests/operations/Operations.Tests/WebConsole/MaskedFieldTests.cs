@@ -39,6 +39,7 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
         };
         (await http.PostAsJsonAsync(new Uri(node.Registry, "subjects/people-value/versions"), tagged))
             .EnsureSuccessStatusCode();
+        // The magic byte, schema ID 1, then two Avro strings, each with a zigzag-encoded length.
         byte[] person = [0, 0, 0, 0, 1, 12, .. "secret"u8, 8, .. "Bern"u8];
         await node.Client.SendAsync("people", "secret", person);
         await node.Client.SendAsync("people", "secret", person);

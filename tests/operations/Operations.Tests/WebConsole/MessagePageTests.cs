@@ -33,7 +33,7 @@ public sealed class MessagePageTests(ConsoleFixture console)
         await page.GetByRole(AriaRole.Button, new() { Name = "Details of partition" }).ClickAsync();
         await Expect(page.GetByText("total", new() { Exact = true })).ToBeVisibleAsync();
 
-        // The address is the whole choice: it can be sent to a colleague.
+        // The URL holds all filters, so they survive a reload and can be shared.
         await page.ReloadAsync();
         await Expect(page.GetByText("Messages shown: 1;")).ToBeVisibleAsync();
     }

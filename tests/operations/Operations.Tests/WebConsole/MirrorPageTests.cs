@@ -63,6 +63,7 @@ public sealed class MirrorPageTests(ConsoleFixture console)
         await Expect(row).ToContainTextAsync("Cutover done");
         await client.SendAsync("mirrored", "key", "written here");
 
+        // A write to the source after the cutover raises an alert.
         await console.Client.SendAsync("mirrored", "key", "left behind");
         await WaitForTextAsync(
             http, "metrics", "milena_alert{id=\"IncompleteMirrors old back notes\",danger=\"serious\"} 1\n");

@@ -46,7 +46,7 @@ public sealed class MultiClusterTests(ConsoleFixture console)
         await LogInAsync(ClosedNode.Password);
         await Expect(page.GetByText("This needs the permission Read on the topic rita-orders")).ToBeVisibleAsync();
 
-        // The login lasts in its tab, and in no other window of the same user.
+        // The login survives a reload of its tab, but is not shared with the user's other windows.
         await page.ReloadAsync();
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Add partitions" })).ToBeVisibleAsync();
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Delete" })).ToHaveCountAsync(0);

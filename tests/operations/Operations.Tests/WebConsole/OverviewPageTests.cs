@@ -44,7 +44,8 @@ public sealed class OverviewPageTests(ConsoleFixture console)
     }
 
     /// <remarks>
-    /// What a browser paints before any script has run. A node that has just started needs longer for its first look.
+    /// Checks the HTML before any script has run. The test polls, because a newly started node needs time to collect
+    /// its first cluster snapshot.
     /// </remarks>
     [Fact]
     public async Task Comes_with_the_first_response()

@@ -3,8 +3,8 @@ using Microsoft.Playwright;
 namespace Milena.Operations.Tests.WebConsole;
 
 /// <summary>
-/// Keeps a page's own timing out of the tests. The driver acts faster than a user, and within the moments in which a
-/// page settles.
+/// Helpers that make tests independent of page timing. Playwright acts faster than a user, often while a page is still
+/// changing.
 /// </summary>
 internal static class PageActions
 {
@@ -27,8 +27,8 @@ internal static class PageActions
         """;
 
     /// <summary>
-    /// Replaces a field's text. The driver's own way takes two steps, between which a new dialog or page may take the
-    /// focus.
+    /// Replaces a field's text in one step. Playwright's <c>FillAsync</c> takes two steps, and a new dialog or page can
+    /// steal the focus between them.
     /// </summary>
     public static async Task EnterAsync(this ILocator field, string text)
     {
@@ -44,7 +44,8 @@ internal static class PageActions
         page.Locator($"body[data-notices*='{text}']").WaitForAsync(new() { State = WaitForSelectorState.Attached });
 
     /// <summary>
-    /// The overview comes as plain HTML first. Its elements are replaced when the browser has connected.
+    /// Waits until the page is interactive. The overview is prerendered, and its elements are replaced once the browser
+    /// has connected.
     /// </summary>
     public static Task WhenInteractiveAsync(this IPage page) => page.Locator("main[data-interactive]").WaitForAsync();
 }

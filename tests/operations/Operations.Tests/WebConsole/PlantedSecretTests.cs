@@ -13,8 +13,8 @@ using static Microsoft.Playwright.Assertions;
 namespace Milena.Operations.Tests.WebConsole;
 
 /// <summary>
-/// Gives connectors secrets in every form, and a service that quotes them in its errors. Then searches all outputs of a
-/// real node.
+/// Configures connectors with secrets in every supported form, against a mock service that echoes them in its errors.
+/// Then verifies that no output of a real node contains a secret.
 /// </summary>
 [Collection(ConsoleFixture.Name)]
 [Trait("Set", "Full")]
@@ -106,12 +106,12 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             $"headers=X-Shop:${{file:{PathOf("provided")}:key}}",
             $"sensitive.headers=X-Pin:{Secret}-declared|X-Other:{Secret}-other",
         ];
-        var refusing = $"http.url={_service.Address}?api_key={Secret}%2Burl";
-        await CreateConnectorAsync("failing", [.. sink, refusing]);
+        var rejectingUrlSetting = $"http.url={_service.Address}?api_key={Secret}%2Burl";
+        await CreateConnectorAsync("failing", [.. sink, rejectingUrlSetting]);
         await CreateConnectorAsync(
             "dropping",
             [
-                .. sink, refusing, "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",
+                .. sink, rejectingUrlSetting, "errors.tolerance=all", "errors.deadletterqueue.topic.name=letters",
                 "errors.deadletterqueue.context.headers.enable=true",
             ]);
         foreach (var (name, member) in new[]
@@ -161,21 +161,22 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
             await RunAsync(["connect", "config", "feed", "--show-secrets", .. AtWorker]),
             StringComparison.Ordinal);
 
-        var shown = JsonNode.Parse(await SendAsync("vera", "GET", config))!.AsObject();
-        Assert.Equal(4, shown.Count(setting => (string?)setting.Value == "[hidden]"));
+        var redactedConfig = JsonNode.Parse(await SendAsync("vera", "GET", config))!.AsObject();
+        Assert.Equal(4, redactedConfig.Count(setting => (string?)setting.Value == "[hidden]"));
         foreach (var method in new[] { "PUT", "PATCH" })
         {
             Assert.DoesNotContain(
-                "error_code", await SendAsync("ada", method, config, shown), StringComparison.Ordinal);
+                "error_code", await SendAsync("ada", method, config, redactedConfig), StringComparison.Ordinal);
             Assert.Equal(real, await SendAsync("ada", "GET", config));
         }
 
-        shown.Remove("name");
+        // A new connector has no stored secrets, so placeholders are rejected.
+        redactedConfig.Remove("name");
         Assert.Contains(
             "Give the real value",
-            await SendAsync("ada", "PUT", $"{Worker}/connectors/copy/config", shown),
+            await SendAsync("ada", "PUT", $"{Worker}/connectors/copy/config", redactedConfig),
             StringComparison.Ordinal);
-        foreach (var name in shown.Where(setting => (string?)setting.Value == "[hidden]")
+        foreach (var name in redactedConfig.Where(setting => (string?)setting.Value == "[hidden]")
             .Select(setting => setting.Key))
         {
             var copy = _connectors["feed"].ToDictionary(
@@ -186,7 +187,7 @@ public sealed class PlantedSecretTests(ConsoleFixture browser) : IAsyncLifetime
         }
     }
 
-    /// <param name="expected">Shows that the output is the wanted one, and not an error.</param>
+    /// <param name="expected">Text that must be present, so that an error message cannot pass the check.</param>
     private static void AssertNoSecret(string output, string text, string expected = "")
     {
         Assert.False(text.Contains(Secret, StringComparison.Ordinal), $"{output} has a secret: {text}");

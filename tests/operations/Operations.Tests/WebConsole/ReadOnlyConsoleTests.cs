@@ -30,7 +30,7 @@ public sealed class ReadOnlyConsoleTests(ConsoleFixture console)
         await Expect(page.GetByText("Read-only", new() { Exact = true })).ToBeVisibleAsync();
         await Expect(page.Locator(".page-actions button")).ToHaveCountAsync(0);
 
-        // This console may not have settings checked, so it does not learn which of them are secrets.
+        // A read-only console may not call the validation API, so it cannot ask which settings are secrets.
         using var http = new HttpClient();
         await new ConnectorAdministration(http, node.Connect).CreateAsync(new Dictionary<string, string?>
         {

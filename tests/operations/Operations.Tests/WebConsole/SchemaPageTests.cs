@@ -45,7 +45,7 @@ public sealed class SchemaPageTests(ConsoleFixture console)
         await page.GetByLabel("Schema", new() { Exact = true }).EnterAsync(Broken);
         await page.GetByRole(AriaRole.Button, new() { Name = "Check" }).ClickAsync();
         await Expect(page.GetByText("The schema cannot be registered.")).ToBeVisibleAsync();
-        // The reason stands below the line that it is about.
+        // The reason is shown in the row below the incompatible line.
         await Expect(page.Locator("xpath=//tr[following-sibling::tr[1][contains(., 'has no default')]]"))
             .ToContainTextAsync("\"name\": \"mail\"");
 

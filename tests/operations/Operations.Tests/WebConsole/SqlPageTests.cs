@@ -18,7 +18,7 @@ public sealed class SqlPageTests(ConsoleFixture console)
 
         var page = await console.OpenAsync("sql");
         var editor = await ConsoleFixture.SqlEditorAsync(page);
-        // What the page knows of streams comes a moment after it.
+        // The page loads its streams and queries asynchronously. Waiting for this button ensures that they are loaded.
         var terminate = await page.GetByRole(AriaRole.Button, new() { NameRegex = new("^Terminate CSAS_ASKED_RED") })
             .ElementHandleAsync();
         await editor.PressSequentiallyAsync("SELECT colr FROM ask");
@@ -46,7 +46,7 @@ public sealed class SqlPageTests(ConsoleFixture console)
             "[\n{\"ID\":1,\"COLOUR\":\"<b>RED</b>\"}\n]\n", await File.ReadAllTextAsync(await download.PathAsync()));
         await Expect(page.GetByText("The file is only a part")).ToBeVisibleAsync();
 
-        // The list was loaded again after each statement, and still has the button that it had at first.
+        // The list is reloaded after each statement, but the original button element must still be attached.
         await terminate.ClickAsync();
         var dialog = page.GetByRole(AriaRole.Dialog);
 

@@ -104,6 +104,7 @@ public sealed class SqlWorkflowTests(ConsoleFixture console)
         var id = (int)(await response.Content.ReadFromJsonAsync<JsonObject>())!["id"]!;
         if (hasRecord)
         {
+            // The magic byte, the 4-byte schema ID, then the price 7 in zigzag encoding.
             await console.Client.SendAsync(topic, "k", new byte[] { 0, 0, 0, (byte)(id >> 8), (byte)id, 14 });
         }
 

@@ -40,10 +40,10 @@ public sealed class TopicPageTests(ConsoleFixture console)
             .ToContainTextAsync("7200000");
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Delete", Exact = true }).ClickAsync();
-        var request = page.GetByRole(AriaRole.Dialog);
-        await Expect(request).ToContainTextAsync("records: 1");
-        await request.GetByLabel("Type journey-topic to confirm").EnterAsync("journey-topic");
-        await request.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
+        var confirmationDialog = page.GetByRole(AriaRole.Dialog);
+        await Expect(confirmationDialog).ToContainTextAsync("records: 1");
+        await confirmationDialog.GetByLabel("Type journey-topic to confirm").EnterAsync("journey-topic");
+        await confirmationDialog.GetByRole(AriaRole.Button, new() { Name = "Delete" }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
         await page.GetByLabel("Search by name").EnterAsync("journey-topic");
         await Expect(page.GetByText("No topic has “journey-topic” in its name or note.")).ToBeVisibleAsync();
@@ -56,14 +56,14 @@ public sealed class TopicPageTests(ConsoleFixture console)
         var page = await console.OpenAsync("topics/tabbed");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Add a note" })).ToBeVisibleAsync();
 
-        // The note loads after the tabs, and moves them: here between the press and the release.
+        // The note loads after the tabs and shifts them. Simulate that shift between mouse down and mouse up.
         await page.GetByRole(AriaRole.Tab, new() { Name = "Partitions" }).HoverAsync();
         await page.Mouse.DownAsync();
         await page.Locator(".topic-note").EvaluateAsync("note => note.style.height = '200px'");
         await page.Mouse.UpAsync();
         await Expect(page).ToHaveURLAsync(new Regex("tab=partitions$"));
 
-        // The second click leads back to the tab that the address still names.
+        // Click another tab, then click the original tab again before the URL has changed.
         Recorded<string> addresses = [];
         page.FrameNavigated += (_, frame) => addresses.Add(frame.Url);
         await page.GetByRole(AriaRole.Tab).EvaluateAllAsync<object>("tabs => { tabs[2].click(); tabs[1].click(); }");

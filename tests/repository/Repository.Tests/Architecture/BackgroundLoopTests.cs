@@ -1,7 +1,7 @@
 namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>
-/// An exception ends a task that no caller awaits without a word, so every background loop runs under
+/// An exception silently ends a task that is never awaited, so every background loop must run under
 /// <c>SupervisedLoop</c>.
 /// </summary>
 public sealed class BackgroundLoopTests
@@ -23,14 +23,14 @@ public sealed class BackgroundLoopTests
     [Fact]
     public void Every_background_loop_is_supervised()
     {
-        var bare = SourceProject.All.SelectMany(project => BareLoops.In(project.Sources.Select(File.ReadAllText))
+        var unsupervised = SourceProject.All.SelectMany(project => BareLoops.In(project.Sources.Select(File.ReadAllText))
             .Select(loop => $"{project}: {loop}")).ToList();
 
-        var unknown = bare.Except(Excepted.Keys).ToList();
+        var unknown = unsupervised.Except(Excepted.Keys).ToList();
         Assert.True(
             unknown.Count == 0,
             $"Start these loops with SupervisedLoop (src/foundation/Platform/README.md):\n{string.Join('\n', unknown)}");
-        Assert.Empty(Excepted.Keys.Except(bare));
+        Assert.Empty(Excepted.Keys.Except(unsupervised));
     }
 
     [Theory]

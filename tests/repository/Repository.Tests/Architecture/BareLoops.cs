@@ -6,9 +6,9 @@ namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>Finds loops that run in the background without <c>SupervisedLoop</c>.</summary>
 /// <remarks>
-/// Work is in the background if it gets a thread, or if its task is dropped or kept in a field or property. It is a
-/// loop if its method, or one that it only hands on to, repeats a wait until a condition ends it. A pass over a list is
-/// none.
+/// Work runs in the background if it has a dedicated thread, or if its task is discarded or stored in a field or
+/// property. The work counts as a loop if its method, or a method that it directly delegates to, waits repeatedly until
+/// a condition is met. Awaiting the items of a list does not count.
 /// </remarks>
 public static class BareLoops
 {
@@ -44,6 +44,7 @@ public static class BareLoops
 
     private static bool IsBackgroundTask(SyntaxNode task) => task.Parent switch
     {
+        // By naming convention, a target that starts with '_' or a capital letter is a discard, field or property.
         AssignmentExpressionSyntax { Parent: not ReturnStatementSyntax } assignment =>
             assignment.Right == task && assignment.Left.ToString()[0] is '_' or (>= 'A' and <= 'Z'),
         EqualsValueClauseSyntax
@@ -59,7 +60,7 @@ public static class BareLoops
         _ => false,
     };
 
-    /// <param name="blocks">Whether the work has a thread, where a loop waits without <c>await</c>.</param>
+    /// <param name="blocks">Whether the work has a dedicated thread, so that a loop can block instead of awaiting.</param>
     private static IEnumerable<SyntaxNode> FindLoops(SyntaxNode work, Compilation project, bool blocks) => work switch
     {
         LambdaExpressionSyntax lambda => FindLoops(lambda.Body, project, blocks),
@@ -106,11 +107,11 @@ public static class BareLoops
             return [];
         }
 
-        // The project is compiled without its references, so a call has only candidates.
+        // The project is compiled without its references, so overloads cannot be resolved. Return all candidates.
         return project.GetSemanticModel(name.SyntaxTree).GetMemberGroup(name);
     }
 
-    /// <summary>A method that gives a plain value runs nothing in the background.</summary>
+    /// <summary>Whether the member returns void or a task. Other methods are not background work.</summary>
     private static bool MayWait(ISymbol member) => member.DeclaringSyntaxReferences.Any(declaration =>
         declaration.GetSyntax() is MethodDeclarationSyntax method
         && (method.ReturnType.ToString() == "void"

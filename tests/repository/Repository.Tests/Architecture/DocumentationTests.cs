@@ -23,7 +23,7 @@ public sealed class DocumentationTests
                         "net10.0",
                         $"{project.Namespace}.xml"))).ToList();
         Assert.Contains(SourceProject.Named("Client"), documented);
-        var silent = documented.SelectMany(project => project.Sources)
+        var withoutSummary = documented.SelectMany(project => project.Sources)
             .SelectMany(file => CSharpSyntaxTree.ParseText(File.ReadAllText(file), path: file).GetRoot()
                 .DescendantNodes(
                     node => node is not MemberDeclarationSyntax or BaseNamespaceDeclarationSyntax
@@ -31,7 +31,7 @@ public sealed class DocumentationTests
             .OfType<MemberDeclarationSyntax>()
             .Where(member => IsPublic(member) && LacksSummary(member.GetLeadingTrivia().ToFullString()))
             .Select(member => member.GetLocation().GetLineSpan().ToString()).ToList();
-        Assert.True(silent.Count == 0, $"These members have no <summary>:\n{string.Join('\n', silent)}");
+        Assert.True(withoutSummary.Count == 0, $"These members have no <summary>:\n{string.Join('\n', withoutSummary)}");
     }
 
     private static bool IsTypeForUsers(SyntaxNode node) => node is BaseTypeDeclarationSyntax type && IsPublic(type);
@@ -48,7 +48,7 @@ public sealed class DocumentationTests
             || member.Parent is InterfaceDeclarationSyntax or EnumDeclarationSyntax;
     }
 
-    /// <remarks>The further parts of a partial type say their <c>content</c>.</remarks>
+    /// <remarks>Additional parts of a partial type use a <c>content</c> tag instead.</remarks>
     private static bool LacksSummary(string comment) => comment.Contains("///", StringComparison.Ordinal)
         && !((string[])["<summary>", "<inheritdoc", "<content>"])
             .Any(tag => comment.Contains(tag, StringComparison.Ordinal));

@@ -1,13 +1,13 @@
 namespace Milena.Repository.Tests.Architecture;
 
-/// <summary>No layer of <c>src</c> knows one above it.</summary>
+/// <summary>Verifies that no layer of <c>src</c> depends on a higher layer.</summary>
 public sealed class LayerTests
 {
-    /// <summary>From the lowest.</summary>
+    /// <summary>Ordered from lowest to highest.</summary>
     private static readonly string[] Layers =
         ["foundation", "client", "broker", "data", "streams", "sql", "connect", "operations", "Node"];
 
-    /// <summary>The package for tests lies with the client's, and holds the whole program.</summary>
+    /// <summary>Excludes Testing, which is located in the client layer but embeds the whole node.</summary>
     private static IEnumerable<SourceProject> Projects => SourceProject.All.Where(project => project.Name != "Testing");
 
     [Fact]

@@ -4,12 +4,12 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests.Architecture;
 
-/// <summary>Holds the projects of <c>src/</c> to the table of <c>src/README.md</c>.</summary>
+/// <summary>Verifies that the projects in <c>src/</c> match the dependency table in <c>src/README.md</c>.</summary>
 public sealed partial class ProjectTests
 {
     public static TheoryData<string> Projects() => new(SourceProject.All.Select(project => project.Name));
 
-    /// <summary>Those whose code is loaded at run time.</summary>
+    /// <summary>The projects that are loaded at run time, which excludes the code generator.</summary>
     public static TheoryData<string> CompiledProjects() =>
         new(SourceProject.All.Select(project => project.Name).Where(name => name != "Protocol.Generator"));
 
@@ -66,7 +66,7 @@ public sealed partial class ProjectTests
     {
         Assert.Equal(
             ["Node"], SourceProject.All.Where(project => project.MayDependOnAll).Select(project => project.Name));
-        // Behind it comes only what runs whole nodes.
+        // Only Testing, which runs complete nodes, is listed after Node.
         Assert.Equal(["Node", "Testing"], SourceProject.All.TakeLast(2).Select(project => project.Name));
         var below = SourceProject.All.SkipLast(2).ToList();
         Assert.All(
@@ -88,17 +88,17 @@ public sealed partial class ProjectTests
         Assert.All(project.Sources.Where(file => !IsForwarded(file)), file =>
         {
             var folder = Path.GetRelativePath(project.Folder, Path.GetDirectoryName(file)!);
-            var ofFolder = folder == "."
+            var folderNamespace = folder == "."
                 ? project.Namespace
                 : $"{project.Namespace}.{folder.Replace(Path.DirectorySeparatorChar, '.')}";
-            // The program's entry file declares none.
+            // Program.cs declares no namespace.
             var declared = Namespace().Match(File.ReadAllText(file)) is { Success: true } match
                 ? match.Groups[1].Value
                 : project.Namespace;
             Assert.True(
                 declared.StartsWith(project.Namespace, StringComparison.Ordinal)
-                    && $"{ofFolder}.".StartsWith($"{declared}.", StringComparison.Ordinal),
-                $"{file} is of namespace {declared}, not {ofFolder}.");
+                    && $"{folderNamespace}.".StartsWith($"{declared}.", StringComparison.Ordinal),
+                $"{file} is of namespace {declared}, not {folderNamespace}.");
         });
     }
 

@@ -6,8 +6,10 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests.Architecture;
 
-/// <summary>A row of the table in <c>src/README.md</c>, with what lies on disk under its name.</summary>
-/// <param name="MayDependOn">The projects of its last column; all those above it where it says so.</param>
+/// <summary>A project from the dependency table in <c>src/README.md</c>, with access to its files.</summary>
+/// <param name="MayDependOn">
+/// The allowed dependencies from the table's last column. "Every project above" expands to all earlier rows.
+/// </param>
 public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependOn, bool MayDependOnAll)
 {
     private const string Everything = "every project above";
@@ -18,7 +20,7 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
 
     public string Folder => Checkout.InProject(Name);
 
-    /// <summary>The folder of <c>src</c> that it lies in.</summary>
+    /// <summary>The top-level folder under <c>src</c> that contains the project.</summary>
     public string Layer => Path.GetRelativePath(Checkout.PathOf("src"), Folder).Split(Path.DirectorySeparatorChar)[0];
 
     public string Project => Path.Combine(Folder, $"{Name}.csproj");
@@ -35,7 +37,7 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
 
     public IEnumerable<string> ProjectReferences => ReferencesOf(Project);
 
-    /// <summary>Those of its column, and what those may depend on.</summary>
+    /// <summary>The transitive closure of <see cref="MayDependOn"/>.</summary>
     public IReadOnlySet<string> Reachable =>
         MayDependOn.SelectMany(name => Named(name).Reachable.Append(name)).ToHashSet();
 
@@ -69,11 +71,11 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
         foreach (var cells in lines.Where(line => line.StartsWith("| `", StringComparison.Ordinal))
             .Select(line => line.Trim('|').Split('|')))
         {
-            var all = cells[2].Contains(Everything, StringComparison.Ordinal);
-            var names = all
+            var mayDependOnAll = cells[2].Contains(Everything, StringComparison.Ordinal);
+            var names = mayDependOnAll
                 ? projects.Select(project => project.Name)
                 : Regex.Matches(cells[2], "`([^`]+)`").Select(match => match.Groups[1].Value);
-            projects.Add(new SourceProject(cells[0].Trim(' ', '`'), [.. names], all));
+            projects.Add(new SourceProject(cells[0].Trim(' ', '`'), [.. names], mayDependOnAll));
         }
 
         return projects;

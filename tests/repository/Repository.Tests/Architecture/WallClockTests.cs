@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Repository.Tests.Architecture;
 
 /// <summary>
-/// The wall clock can be set, so it must measure no duration. <c>WallClock.table</c> lists the files that may read it.
+/// The wall clock can jump, so it must not be used to measure durations. <c>WallClock.table</c> lists the files that
+/// may read it.
 /// </summary>
 public sealed partial class WallClockTests
 {

@@ -70,6 +70,6 @@ internal sealed record ApiFact(string Type, string Text)
         }
     }
 
-    // A string value may contain any word.
+    // Ignores the text after " = ", because a string value could contain the keyword.
     private bool HasKeyword(string keyword) => Text.Split(" = ")[0].Split(' ').Contains(keyword);
 }

@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace Milena.Repository.Tests.PublicApi;
 
-/// <summary>Lists what other assemblies see of an assembly, without attributes and nullability.</summary>
+/// <summary>Lists the externally visible API of an assembly, ignoring attributes and nullability.</summary>
 internal static class ApiReader
 {
     private static readonly SymbolDisplayFormat NameFormat = new(
@@ -79,7 +79,7 @@ internal static class ApiReader
         return types;
     }
 
-    /// <summary>What a derived type must implement, including what the base classes leave open.</summary>
+    /// <summary>Returns the methods that a derived type must implement, including inherited abstract methods.</summary>
     private static List<IMethodSymbol> FindAbstractMethods(INamedTypeSymbol? type)
     {
         if (type is null || !type.IsAbstract)
@@ -111,7 +111,7 @@ internal static class ApiReader
     private static bool IsListedMember(ISymbol member) =>
         member is IMethodSymbol or IFieldSymbol && IsVisible(member) && !IsImplied(member);
 
-    /// <summary>Whether the type's declaration already says that it has the member.</summary>
+    /// <summary>Whether the member is implied by the type's declaration, such as a record's clone method.</summary>
     private static bool IsImplied(ISymbol member)
     {
         var type = member.ContainingType;

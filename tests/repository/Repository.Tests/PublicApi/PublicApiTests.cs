@@ -6,7 +6,10 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests.PublicApi;
 
-/// <summary>Holds the packages to the text in <c>.ci/api</c>. <c>.ci/check-api</c> sets the variables.</summary>
+/// <summary>
+/// Compares the packages' public API with the baseline in <c>.ci/api</c>. The script <c>.ci/check-api</c> sets the
+/// environment variables that this test reads.
+/// </summary>
 public sealed class PublicApiTests
 {
     private static readonly string ReleasedFolder = Checkout.PathOf(".ci", "api", "released");
@@ -80,7 +83,7 @@ public sealed class PublicApiTests
             assembly => assembly.Key, assembly => ApiReader.ReadFacts(compilation, assembly.Value));
     }
 
-    /// <summary>What the users of a project's package compile against; see <c>src/Package.targets</c>.</summary>
+    /// <summary>Returns the projects that a package's users compile against. See <c>src/Package.targets</c>.</summary>
     private static IEnumerable<string> FindProjectsThatUsersSee(SourceProject project)
     {
         var text = File.ReadAllText(project.Project);

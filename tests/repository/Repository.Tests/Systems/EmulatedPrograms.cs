@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Repository.Tests.Systems;
 
-/// <summary>This build as the program of other systems. Each is laid out at its first use.</summary>
+/// <summary>Prepares the current build to run under emulation of other platforms, each on first use.</summary>
 public sealed class EmulatedPrograms : IDisposable
 {
     public const string Windows = "win-x64";
@@ -70,7 +70,8 @@ public sealed class EmulatedPrograms : IDisposable
     }
 
     /// <summary>
-    /// Otherwise the first program would start Wine's services, and they would hold its output open after its end.
+    /// Starts Wine's services in advance. If the first program started them, they would keep that program's output
+    /// pipes open after it exits.
     /// </summary>
     private void StartWine()
     {

@@ -17,7 +17,7 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHe
     private const int RecordsPerWrite = 20_000;
 
     /// <summary>
-    /// An emulated node pauses for many seconds while it compiles code, and must not be taken for failed.
+    /// An emulated node pauses for many seconds during JIT compilation. These timeouts keep it from being declared dead.
     /// </summary>
     private static readonly string[] LongTimeouts =
     [
@@ -153,7 +153,7 @@ public sealed class EmulatedSystemTests(EmulatedPrograms programs, ITestOutputHe
         return partition!;
     }
 
-    /// <returns>The acknowledged lines. No other call writes the same.</returns>
+    /// <returns>The acknowledged lines, which are unique to this call.</returns>
     private static string Produce(NodeProcess node, string topic, int records = RecordsPerWrite)
     {
         var mark = Guid.NewGuid();

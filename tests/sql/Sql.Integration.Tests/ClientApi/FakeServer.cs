@@ -15,7 +15,7 @@ internal sealed class FakeServer : IAsyncDisposable
     /// <summary>Path and body of all requests, in their order.</summary>
     public ConcurrentQueue<(string Path, string Body)> Requests { get; } = new();
 
-    /// <param name="response">Is given the body of a request.</param>
+    /// <param name="response">Writes the response, given the HTTP context and the request body.</param>
     public static async Task<FakeServer> StartAsync(Func<HttpContext, string, Task> response)
     {
         var server = new FakeServer();

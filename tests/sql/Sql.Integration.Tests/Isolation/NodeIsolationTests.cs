@@ -9,7 +9,7 @@ using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.Isolation;
 
-/// <summary>The threads and the memory budget of all services, on a node that has its own process.</summary>
+/// <summary>Tests the services' thread isolation and memory budget, on a node in a separate process.</summary>
 [Trait("Set", "Full")]
 public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : IClassFixture<NodeIsolationTests.SmallNode>
 {
@@ -118,6 +118,7 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
     {
         try
         {
+            // The format is "pid (name) state ...". The nice value is the 17th field after the name.
             var parts = File.ReadAllText(Path.Combine(folder, "stat")).Split('(', ')');
             return (parts[1], int.Parse(parts[^1].Split(' ')[17], CultureInfo.InvariantCulture));
         }

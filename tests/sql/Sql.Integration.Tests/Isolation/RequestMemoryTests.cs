@@ -23,8 +23,8 @@ public sealed class RequestMemoryTests
         char content, int bytes, bool isExhausted, bool isChunked, int status)
     {
         var memory = new ServiceMemory(1 << 20);
-        using var others = memory.Open("Other work");
-        others.Grow(isExhausted ? memory.MaxBytes : 0);
+        using var otherWork = memory.Open("Other work");
+        otherWork.Grow(isExhausted ? memory.MaxBytes : 0);
         var api = new HttpApi("test", [], routes => routes.MapPost("/", RespondAsync));
         await using var host = await HttpHost.StartAsync(
             new IPEndPoint(IPAddress.Loopback, 0), api, NullLoggerFactory.Instance, new HttpLimits { Memory = memory });
@@ -40,7 +40,7 @@ public sealed class RequestMemoryTests
         Assert.Equal(status == 503, response.Headers.RetryAfter is not null);
         var expected = status == 200 ? "on milena.service" : ServiceMemory.Setting;
         Assert.Contains(expected, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-        await Wait.UntilAsync(() => memory.ReservedBytes == others.Bytes);
+        await Wait.UntilAsync(() => memory.ReservedBytes == otherWork.Bytes);
     }
 
     private static async Task RespondAsync(HttpContext context)

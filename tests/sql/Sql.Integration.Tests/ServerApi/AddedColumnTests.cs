@@ -4,18 +4,18 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// A source gets a column, and the query that groups it is replaced while rows are on the way to their groups.
+/// Adds a column to a source and replaces its GROUP BY query while rows are still in the repartition topic.
 /// </summary>
 public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
-    /// <summary>The test reads the repartition topic at its end, so the query must not purge it.</summary>
+    /// <summary>Delays purging of the repartition topic, because the test reads that topic as its last step.</summary>
     private const string Sums = "SET 'repartition.purge.interval.ms' = '3600000';"
         + "CREATE OR REPLACE TABLE sums WITH (KAFKA_TOPIC='added_sums') AS SELECT colour, SUM(n) AS total FROM parts";
     private const string Repartition = "_confluent-ksql-added_query_CTAS_SUMS_1-Aggregate-GroupBy-repartition";
 
     /// <summary>
-    /// RED as a key within the query, and the row (RED, 5) without its time, partition and offset. All versions write
-    /// these bytes.
+    /// The query's internal encoding of the key RED, and of the row (RED, 5) without timestamp, partition and offset.
+    /// Every version of the query must write these same bytes.
     /// </summary>
     private static readonly byte[] Key = Convert.FromHexString("0100000003524544");
     private static readonly byte[] Row = Convert.FromHexString("0100000003524544" + "0100000005" + "000000");
@@ -38,7 +38,7 @@ public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<Broke
             await AssertSumAsync(sql, round: 1);
         }
 
-        // A node that starts finds the same columns in the statements, also after a further replacement.
+        // A restarted node derives the same columns from the stored statements, even after another replacement.
         await using (var sql = await SqlInTest.StartAsync(broker, "added_"))
         {
             await sql.RunAsync($"{Sums} WHERE shop = 'Bonn' GROUP BY colour;");
@@ -57,7 +57,7 @@ public sealed class AddedColumnTests(BrokerFixture broker) : IClassFixture<Broke
             Enumerable.Repeat(Row, 5), rows.Where(row => row.Key!.SequenceEqual(Key)).Select(row => row.Value));
     }
 
-    /// <summary>One row comes from a node that still runs the first query, and one through the new query.</summary>
+    /// <summary>Writes one row as the old query would and one through the new query. Both must be summed.</summary>
     private static async Task AssertSumAsync(SqlInTest sql, int round)
     {
         await sql.Client.SendAsync(Repartition, Key, Row);

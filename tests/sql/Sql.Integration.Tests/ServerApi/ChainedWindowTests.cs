@@ -7,8 +7,8 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// Windows and joins without a grace period over streams that other queries write from a history. A model gives the
-/// results.
+/// Tests windows and joins without a grace period whose input is written by upstream queries that replay historical
+/// records. No record may be dropped as late. The expected results are computed in memory.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
@@ -138,13 +138,13 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         var writers = new TopicWriters(sql.Client, Options);
         var plans = (await sql.NodeAsync()).Engine.Queries.ToList();
         plans.ForEach(writers.Add);
-        var waited = new List<int>();
+        var upstreamTopicCounts = new List<int>();
         foreach (var plan in plans)
         {
-            waited.Add((await writers.UpstreamOfAsync(plan, CancellationToken.None)).Topics.Count);
+            upstreamTopicCounts.Add((await writers.UpstreamOfAsync(plan, CancellationToken.None)).Topics.Count);
         }
 
-        Assert.Equal([0, 0, 1], waited);
+        Assert.Equal([0, 0, 1], upstreamTopicCounts);
         writers.Release(plans[1].Id);
         Assert.Single((await writers.UpstreamOfAsync(plans[0], CancellationToken.None)).Topics);
     }
@@ -171,7 +171,7 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
         Assert.Empty(upstream.WritersOf("COPIED")!);
     }
 
-    /// <summary>The reader is so far behind that it looks ahead at the timestamps.</summary>
+    /// <summary>The downstream query lags so far behind that it scans the timestamps of records not yet processed.</summary>
     [Fact]
     public async Task The_history_of_a_terminated_query_is_not_late()
     {
@@ -201,10 +201,10 @@ public sealed class ChainedWindowTests(BrokerFixture broker) : IClassFixture<Bro
     ];
 
     /// <summary>
-    /// Creates a stream whose partitions are each in order and cover the same time. The tasks of the small ones run
-    /// ahead.
+    /// Creates a stream whose partitions are each sorted by time and cover the same time range. Tasks that read a
+    /// small partition therefore advance in event time faster than the others.
     /// </summary>
-    /// <param name="counts">The records of each partition.</param>
+    /// <param name="counts">The number of records in each partition.</param>
     private static async Task<List<Part>> CreateStreamAsync(
         SqlInTest sql, string name, Random random, params int[] counts)
     {

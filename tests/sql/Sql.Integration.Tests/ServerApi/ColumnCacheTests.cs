@@ -12,7 +12,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>A query that reads cached columns sees the topic as it is now.</summary>
+/// <summary>Verifies that the column cache never gives a query stale results.</summary>
 public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<BrokerFixture>, IAsyncLifetime
 {
     private readonly string _topic = $"cached-{Guid.NewGuid():N}";
@@ -67,7 +67,8 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
             await AssertCountAndSumAsync(before);
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
 
-            // The markers of a transaction may be written after its end is confirmed.
+            // Transaction markers may be written after the commit or abort returns. The end offsets below count 25
+            // records per write and one marker per transaction.
             await using var committed = broker.Client.CreateConsumer<byte[], byte[]>(
                 options: new ConsumerOptions { ReadCommitted = true });
             await Wait.WhenAsync(
@@ -160,7 +161,7 @@ public sealed class ColumnCacheTests(BrokerFixture broker) : IClassFixture<Broke
             new PgDialect(PlainSession.Of(_engine.Catalog)))
             .Rows.SingleAsync());
 
-    /// <summary>Asks twice, so that the second response comes from the cache.</summary>
+    /// <summary>Runs the query twice, so that the second result comes from the cache.</summary>
     private async Task AssertCountAndSumAsync(string countAndSum)
     {
         Assert.Equal(countAndSum, await SumAsync());

@@ -6,7 +6,10 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>One node plans a statement. All nodes apply it, after the statements that were written before it.</summary>
+/// <summary>
+/// Tests conflicts between statements. One node plans a statement and all nodes apply it in log order, so another
+/// statement can take effect between planning and applying.
+/// </summary>
 public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const string Orders = "CREATE STREAM orders (id INT KEY, item STRING, place STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);";

@@ -6,7 +6,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Statements that ask for something or control queries, over HTTP and on a real broker.</summary>
+/// <summary>Tests SHOW, DESCRIBE, PRINT and query control statements over HTTP against a real broker.</summary>
 public sealed class ControlStatementTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]

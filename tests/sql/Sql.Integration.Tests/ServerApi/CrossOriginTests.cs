@@ -5,8 +5,7 @@ using System.Text;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// Pages of other sites run in the same browser, and could send statements to a node on the reader's own machine, or
-/// read its topics.
+/// Verifies that pages of other sites cannot use the user's browser to run statements or read topics on a local node.
 /// </summary>
 public sealed class CrossOriginTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {

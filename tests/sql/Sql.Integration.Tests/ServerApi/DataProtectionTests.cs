@@ -25,7 +25,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
         Assert.Equal(
             ErrorResponse.Fail, ResponseTo(new RegistryException(50001, "The registry's topic cannot be used")));
         Assert.Equal(ErrorResponse.Fail, ResponseTo(new RegistryException(50002, "The operation timed out")));
-        // No other attempt would read these.
+        // These errors are permanent, so the record is skipped.
         Assert.Equal(ErrorResponse.Continue, ResponseTo(new RegistryException(40403, "Schema 1 not found")));
         Assert.Equal(ErrorResponse.Continue, ResponseTo(new FormatException("no JSON")));
     }
@@ -80,7 +80,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
         await sql.RejectAsync(
             "CREATE OR REPLACE STREAM named WITH (KAFKA_TOPIC='evolved_named') AS SELECT orders.id AS id, item, name, town FROM orders JOIN people ON orders.id = people.id;",
             40001);
-        // Both would be read with the columns of one of them.
+        // Both streams share a topic, so the join would read both sides with the columns of just one stream.
         await sql.RejectAsync(
             "CREATE STREAM both AS SELECT orders.id AS id, item, reason FROM orders JOIN returns WITHIN 1 HOUR ON orders.id = returns.id;",
             40001);
@@ -88,7 +88,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
         await sql.WhenRowsAsync("SELECT item, name FROM named;", """["tea","Ann"]""");
     }
 
-    /// <remarks>ksqlDB writes the replicas that a topic had into its statements.</remarks>
+    /// <remarks>ksqlDB stores a topic's replication factor in the statement. One broker cannot provide 3.</remarks>
     [Fact]
     public async Task A_server_is_ready_where_a_topic_of_ksqldb_cannot_be_created()
     {

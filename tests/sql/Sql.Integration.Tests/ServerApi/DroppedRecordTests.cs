@@ -12,6 +12,7 @@ namespace Milena.Sql.Integration.Tests.ServerApi;
 [Trait("Set", "Full")]
 public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
+    // Dropped has the form "<total> at <last offset> in <field>: <cause>". Null means that no record is dropped.
     private static readonly (string Statement, string? Dropped)[] Queries =
     [
         ("STREAM {0} AS SELECT * FROM parcels WHERE grams > 2", null),
@@ -38,7 +39,7 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         ("TABLE {0} AS SELECT * FROM latest", "1 at 2 in : a table needs keys"),
         ("TABLE {0} AS SELECT code, COUNT(*) FROM latest GROUP BY code",
             "2 at 3 in CODE: an expression of GROUP BY is null"),
-        // The bad row is replaced later, which computes with it again.
+        // The bad row is updated later. Retracting its old value evaluates the failing expression again.
         ("TABLE {0} AS SELECT grams, COUNT(*) FROM latest WHERE CAST(code AS INT) > 0 GROUP BY grams",
             "2 at 2 in : a table needs keys"),
         ("TABLE {0} AS SELECT * FROM latest l JOIN codes c ON CAST(6 / l.grams AS STRING) = c.code",
@@ -220,7 +221,7 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
             notices);
     }
 
-    /// <summary>The warning comes although no row does, and the status has the count meanwhile.</summary>
+    /// <summary>Asserts that a push query warns and reports its drop count before it has returned any row.</summary>
     private static async Task AssertPushWarnsAsync(SqlInTest sql, SqlClient client, string cause)
     {
         await using var push = await client.With("auto.offset.reset", "earliest")

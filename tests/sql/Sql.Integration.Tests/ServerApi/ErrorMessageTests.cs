@@ -13,7 +13,7 @@ public sealed class ErrorMessageTests(BrokerFixture broker) : IClassFixture<Brok
             CREATE STREAM mistakes_two AS SELECT * FROM mistakes;
             CREATE STREAM same (id INT KEY, a STRING) WITH (KAFKA_TOPIC='mistakes', VALUE_FORMAT='JSON', PARTITIONS=2);
             """);
-        (string Statement, string Message)[] wrong =
+        (string Statement, string Message)[] invalidStatements =
         [
             ("DROP STREAM mistakes;", "[MISTAKES_ONE, MISTAKES_TWO]"),
             ("CREATE STREAM others (id INT KEY, a STRING) WITH (KAFKA_TOPIC='mistakes', VALUE_FORMAT='JSON', PARTITIONS=9);",
@@ -29,7 +29,7 @@ public sealed class ErrorMessageTests(BrokerFixture broker) : IClassFixture<Brok
                 "transaction.timeout.ms"),
             ("CREATE STREAM others AS SELECT * FROM mistakes WHERE a = \"fig\";", "single quotes"),
         ];
-        foreach (var (statement, message) in wrong)
+        foreach (var (statement, message) in invalidStatements)
         {
             Assert.Contains(
                 message, (string?)(await sql.RejectAsync(statement, 40001))["message"], StringComparison.Ordinal);

@@ -4,7 +4,7 @@ using Milena.Sql.Server;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>GROUP BY with windows over events of long ago.</summary>
+/// <summary>Tests windowed GROUP BY over records with old timestamps.</summary>
 [Trait("Set", "Full")]
 public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -26,7 +26,7 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
         {
             await one.RunAsync(
                 $"CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='{Service}parts', VALUE_FORMAT='JSON', PARTITIONS=3, RETENTION_MS=-1);");
-            // The partition 1 is at the next day long before the partition 0 is read, and the partition 2 stays empty.
+            // Partition 1 reaches the next day long before partition 0 is fully read. Partition 2 stays empty.
             await SendAsync(one.Client, 1, Begin.AddDays(1), 1);
             await SendAsync(one.Client, 0, Begin, 20_000);
             await one.RunAsync(
@@ -40,19 +40,20 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
         }
 
         Assert.NotEmpty(ListStateFiles());
-        await using (var again = await SqlInTest.StartAsync(broker, Service, CreateOptions("one")))
+        await using (var restarted = await SqlInTest.StartAsync(broker, Service, CreateOptions("one")))
         {
-            await SendAsync(again.Client, 1, Begin.AddDays(1), 10);
-            await again.WhenRowsAsync(Counts, """["RED",11]""", """["RED",20000]""");
-            var changelog = (await again.Client.Admin.ListTopicsAsync())
+            await SendAsync(restarted.Client, 1, Begin.AddDays(1), 10);
+            await restarted.WhenRowsAsync(Counts, """["RED",11]""", """["RED",20000]""");
+            var changelog = (await restarted.Client.Admin.ListTopicsAsync())
                 .Single(topic => topic.Name.EndsWith("-changelog", StringComparison.Ordinal));
             Assert.Equal(
                 "-1",
-                (await again.Client.Admin.DescribeConfigsAsync(
+                (await restarted.Client.Admin.DescribeConfigsAsync(
                     ConfigResource.Topic(changelog.Name)))["retention.ms"].Value);
-            await again.RunAsync("TERMINATE ALL;");
+            await restarted.RunAsync("TERMINATE ALL;");
         }
 
+        // The second server was down when the query was terminated. It deletes its local state after it starts.
         await using (var other = await SqlInTest.StartAsync(broker, Service, CreateOptions("two")))
         {
             await other.RunAsync("SHOW QUERIES;");

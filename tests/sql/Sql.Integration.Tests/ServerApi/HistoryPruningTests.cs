@@ -15,7 +15,8 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// Queries read only the partitions, offsets, times, keys and columns that they need, and no response changes by that.
+/// Verifies that queries read only the partitions, offsets, time ranges, keys and columns that they need, and that this
+/// pruning does not change any result.
 /// </summary>
 public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -46,7 +47,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         };
         await using var single = new PullQueryReader(broker.Client) { MaxReaders = 1 };
         var pruned = new Counted(reader);
-        var whole = new Replayed(single);
+        var unpruned = new Replayed(single);
         var queriesWithRows = 0;
         for (var round = 0; round < 80; round++)
         {
@@ -63,15 +64,16 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
                 ],
                 1)[0];
 
-            // No condition is handed down into a subquery, and its star needs every column.
+            // The subquery disables pruning: conditions are not pushed down into it, and * needs every column.
             var everything = $"(SELECT *, rowtime, rowpartition, rowoffset FROM {source}) x";
-            var expected = await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), whole);
+            var expected = await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), unpruned);
             var actual = await QueryAsync(other, query.Replace("{0}", source, StringComparison.Ordinal), pruned);
             Assert.True(
                 expected.SequenceEqual(actual),
                 $"Seed {seed}, {source}: {query}\n{string.Join("; ", expected)}\n{string.Join("; ", actual)}");
 
-            // The counting reader hides the record batches. This one reads them, and learns its own summaries.
+            // The counting wrapper returns single records. Repeat without it to test the path that reads record
+            // batches, with an engine that collects its own block statistics.
             actual = await QueryAsync(engine, query.Replace("{0}", source, StringComparison.Ordinal), reader);
             Assert.True(expected.SequenceEqual(actual), $"Seed {seed}, batches of {source}: {query}");
             queriesWithRows += expected.Count > 0 ? 1 : 0;
@@ -112,12 +114,12 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
             Assert.Equal((where, count), (where, counted.Read));
         }
 
-        var ofKsql = new Counted(reader);
+        var ksqlReader = new Counted(reader);
         Assert.Equal(
             5,
-            await engine.RunPullQuery("SELECT v FROM s WHERE ROWTIME >= '2024-01-01T00:04:55';", ofKsql)
+            await engine.RunPullQuery("SELECT v FROM s WHERE ROWTIME >= '2024-01-01T00:04:55';", ksqlReader)
                 .Rows.CountAsync());
-        Assert.Equal(5, ofKsql.Read);
+        Assert.Equal(5, ksqlReader.Read);
     }
 
     [Fact]
@@ -129,11 +131,11 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         await using var reader = new PullQueryReader(client) { BlockLength = 10 };
         await WriteAsync(number => number);
 
-        // Rows that their key excludes are not decoded, and so teach nothing about v.
+        // Rows excluded by key are not decoded, so the first query collects no statistics for v.
         Assert.Equal(("25", 100), await CountAsync("id = 'k0' AND v >= 50"));
         Assert.Equal(("5", 100), await CountAsync("v BETWEEN 41 AND 45"));
 
-        // The first and the last block are never known whole.
+        // The first and last blocks never have complete statistics, so they are always read.
         Assert.Equal(("1", 30), await CountAsync("v = 77"));
         Assert.Equal(("25", 60), await CountAsync("id = 'k1' AND v >= 50"));
 
@@ -192,10 +194,10 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     {
         using var host = new TestHost();
         var engine = new Engine(host, new Dictionary<string, string>());
-        var rest = $"v INT, note STRING, made BIGINT, seen TIMESTAMP) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON', PARTITIONS={Partitions}";
+        var columnsAndOptions = $"v INT, note STRING, made BIGINT, seen TIMESTAMP) WITH (KAFKA_TOPIC='{topic}', VALUE_FORMAT='JSON', PARTITIONS={Partitions}";
         foreach (var statement in engine.Parse(
-            $"CREATE STREAM s (id STRING KEY, {rest}); CREATE STREAM timed (id STRING KEY, {rest}, TIMESTAMP='made');"
-                + $"CREATE TABLE t (id STRING PRIMARY KEY, {rest});"))
+            $"CREATE STREAM s (id STRING KEY, {columnsAndOptions}); CREATE STREAM timed (id STRING KEY, {columnsAndOptions}, TIMESTAMP='made');"
+                + $"CREATE TABLE t (id STRING PRIMARY KEY, {columnsAndOptions});"))
         {
             engine.Execute(statement);
         }
@@ -262,8 +264,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
     }
 
     /// <summary>
-    /// Writes records with times out of order, unreadable ones, tombstones and aborted transactions, and deletes the
-    /// first ones.
+    /// Writes out-of-order records, unreadable records, tombstones and aborted transactions, then deletes the first
+    /// records of partition 0.
     /// </summary>
     /// <returns>The timestamps.</returns>
     private async Task<List<long>> FillAsync(string topic, Random random)
@@ -294,8 +296,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
                     _ => $"{{\"v\": {random.Next(100)}, \"note\": \"n{random.Next(20)}\", \"made\": {made}, \"seen\": {seen}}}",
                 };
 
-                // A key stays in one partition, so that the table is well defined. It is not the one that its hash
-                // names.
+                // Each key stays in one partition, so that the table is well defined. The partition is deliberately
+                // not derived from the key's hash.
                 var key = random.Next(13);
                 sent.Add(SendAsync(producer, topic, key == 12 ? null : $"k{key}", value, key % Partitions, times[^1]));
             }
@@ -304,7 +306,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
             await (batch is 2 or 5 ? transaction.AbortAsync() : transaction.CommitAsync());
         }
 
-        // The markers of a transaction may be written after its end is confirmed.
+        // Transaction markers may be written after the commit or abort returns.
         await using var committed = client.CreateConsumer<byte[], byte[]>(
             options: new ConsumerOptions { ReadCommitted = true });
         await using var all = client.CreateConsumer<byte[], byte[]>();
@@ -336,6 +338,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         }
     }
 
+    /// <summary>Counts the records that a query reads, and the parallel parts that the read is split into.</summary>
     private sealed class Counted(ITopicReader topics) : ITopicReader
     {
         private int _read;

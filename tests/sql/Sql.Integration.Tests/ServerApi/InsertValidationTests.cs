@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>What is inserted is stored as it is, or refused with a reason.</summary>
+/// <summary>Verifies that an inserted value is either stored exactly or rejected with a reason.</summary>
 public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
@@ -13,7 +13,7 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
             CREATE STREAM parts (id INT KEY, n BIGINT, price DECIMAL(5, 2), made TIMESTAMP, good BOOLEAN, sizes ARRAY<INT>) WITH (KAFKA_TOPIC='unfit', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE TABLE per_minute AS SELECT id, COUNT(*) AS n FROM parts WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY id;
             """);
-        (string Column, string Value)[] wrong =
+        (string Column, string Value)[] invalidValues =
         [
             ("id", "99999999999"), ("id", "1.5"), ("id", "'a'"), ("id", "1/0"), ("n", "1.5"), ("n", "1e30"),
             ("price", "1.999"), ("price", "1000"),
@@ -21,7 +21,7 @@ public sealed class InsertValidationTests(BrokerFixture broker) : IClassFixture<
             ("made", "'yesterday'"), ("good", "'maybe'"), ("sizes", "ARRAY[1, 99999999999]"), ("rowtime", "-5"),
             ("rowtime", "99999999999999999"),
         ];
-        foreach (var (column, value) in wrong)
+        foreach (var (column, value) in invalidValues)
         {
             var error = await sql.RejectAsync($"INSERT INTO parts ({column}) VALUES ({value});", 40001);
             Assert.Contains(column.ToUpperInvariant(), (string?)error["message"], StringComparison.Ordinal);

@@ -29,8 +29,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
     };
 
     /// <summary>
-    /// Each has keys that differ in their bytes and not in their value, or that cannot be read, where the format allows
-    /// that.
+    /// The key types under test. Where the format allows it, the keys include unreadable keys and different encodings
+    /// of the same value.
     /// </summary>
     private static readonly Dictionary<string, KeyKind> Kinds = new()
     {
@@ -108,7 +108,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
             new TopicPartition(topic, Murmur2Hash.PartitionOf(kind.Keys[0], Partitions)), 3);
         await using (var open = await transactional.BeginTransactionAsync())
         {
-            // The records behind the open transaction are committed, and a scan does not show them yet.
+            // The non-transactional records follow the open transaction, so a scan does not show them yet.
             await WriteAsync(transactional, 2);
             await WriteAsync(plain, 20);
             await CompareAsync(kind.UsesIndex, rounds: kind.UsesIndex ? 80 : 10);
@@ -141,7 +141,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         async Task CompareAsync(bool usesIndex, int rounds, string[]? sources = null)
         {
             await using var scanning = new PullQueryReader(broker.Client);
-            var whole = new Scanned(scanning);
+            var fullScan = new Scanned(scanning);
             var observed = new Observed(reader);
             var withRows = 0;
             for (var round = 0; round < rounds; round++)
@@ -151,10 +151,10 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
                 var where = GenerateCondition(random, kind)
                     + random.GetItems(["", "", " AND v % 2 = 0", $" AND v > {random.Next(written)}"], 1)[0];
 
-                // No condition is handed down into a subquery.
+                // The subquery forces a full scan, because conditions are not pushed down into it.
                 var order = source == "t" ? " ORDER BY v" : "";
                 var expected = await QueryAsync(
-                    engine, $"SELECT p, v FROM (SELECT * FROM {source}) x WHERE {where}{order}", isPostgres, whole);
+                    engine, $"SELECT p, v FROM (SELECT * FROM {source}) x WHERE {where}{order}", isPostgres, fullScan);
                 var query = $"SELECT p, v FROM {source} WHERE {where}{order}";
                 var actual = await QueryAsync(engine, query, isPostgres, observed);
                 Assert.True(
@@ -182,7 +182,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         var found = await QueryAsync(
             CreateEngine(topic, Kinds["string"]),
             "SELECT p, v FROM s WHERE id IN ('k2', 'k0') AND rowoffset BETWEEN 5 AND 2900",
-            true,
+            isPostgres: true,
             observed);
         Assert.Equal(string.Join("; ", Enumerable.Range(5, 2896).Where(i => i % 3 != 1).Select(i => $"0 {i}")), found);
         Assert.Equal((1, 0), (observed.Lookups, reader.Memory.ReservedBytes));
@@ -247,8 +247,8 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
     }
 
     /// <returns>
-    /// The rows by partition, each in its own order. Not every literal is valid in both dialects, so an error is a
-    /// result too.
+    /// The rows sorted by partition, in their original order within a partition. Returns "error" for a rejected query,
+    /// because some literals are valid in only one dialect.
     /// </returns>
     private static async Task<string> QueryAsync(Engine engine, string query, bool isPostgres, ITopicReader topics)
     {
@@ -266,20 +266,20 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         }
     }
 
-    /// <summary>The markers of a transaction may be written after its end is confirmed.</summary>
+    /// <summary>Waits for the transaction markers, which may be written after the commit or abort returns.</summary>
     private Task WhenStableAsync(string topic)
     {
         return Wait.WhenAsync(
             broker.NextChange,
-            async () => await EndsAsync(true) == await EndsAsync(false),
+            async () => await SumEndOffsetsAsync(readCommitted: true) == await SumEndOffsetsAsync(readCommitted: false),
             expected: "no transaction is open");
 
-        async Task<long?> EndsAsync(bool readCommitted) =>
+        async Task<long?> SumEndOffsetsAsync(bool readCommitted) =>
             (await broker.Client.Admin.ListOffsetsAsync(topic, OffsetSpec.Latest, readCommitted))
                 .Values.Sum(end => end.Offset);
     }
 
-    /// <summary>The setting reaches each partition by itself, and nothing announces that.</summary>
+    /// <summary>Polls every partition, because each applies the setting independently and without notification.</summary>
     private async Task WhenIndexIsOffAsync(string topic)
     {
         await using var probe = new PullQueryReader(broker.Client);
@@ -310,6 +310,7 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
         }
     }
 
+    /// <summary>Counts the reads that the key index serves.</summary>
     private sealed class Observed(PullQueryReader topics) : ITopicReader
     {
         public int Lookups { get; private set; }

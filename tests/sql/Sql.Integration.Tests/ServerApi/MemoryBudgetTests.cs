@@ -7,6 +7,7 @@ using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
+/// <summary>Tests SQL under a small memory budget. SQLSTATE 53200 is out_of_memory.</summary>
 [Trait("Set", "Full")]
 public sealed class MemoryBudgetTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {

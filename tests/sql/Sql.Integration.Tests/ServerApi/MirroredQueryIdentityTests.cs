@@ -6,7 +6,8 @@ using Milena.Sql.Server.Mirroring;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// Both sides are on one broker, and the test commits the offsets that a mirror would copy with the source's groups.
+/// Verifies that a mirrored query never reuses the source query's consumer group. The source and the target share one
+/// broker, and the test commits the group offsets that a mirror would copy.
 /// </summary>
 public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -73,7 +74,7 @@ public sealed class MirroredQueryIdentityTests(BrokerFixture broker) : IClassFix
         $"CREATE TABLE totals WITH (KAFKA_TOPIC='{name}-totals') AS SELECT n, COUNT(*) AS total FROM orders GROUP BY n;",
     ];
 
-    /// <summary>Writes three records, which the groups have read.</summary>
+    /// <summary>Writes three records, and commits the end offset for each of the groups.</summary>
     private async Task CreateOrdersAsync(string topic, params string[] groups)
     {
         await broker.Client.Admin.CreateTopicAsync(topic, partitions: 1);

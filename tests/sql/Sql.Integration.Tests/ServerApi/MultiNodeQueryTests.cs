@@ -32,7 +32,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
                 ["""{"topic":"several_parts","partition":0}""", """{"topic":"several_parts","partition":1}"""],
                 partitions);
             await one.RunAsync("PAUSE ALL;");
-            // The other one hears of it later. Then both have left the query's group, and still know of each other.
+            // The other node pauses later. Both then have left the query's group, but still report each other's status.
             await WhenStatusCountAsync(other, "PAUSED", 2, one);
             await WhenStatusCountAsync(one, "PAUSED", 2, other);
             await one.RunAsync("RESUME ALL;");
@@ -64,7 +64,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
         await other.WhenAsync(
             async () => (await other.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["tasksMetadata"],
             tasks => JsonNode.DeepEquals(tasks, JsonNode.Parse(Tasks)));
-        // A thread may count its records after it has committed them, and gives no signal for that.
+        // Poll, because a thread may update its record counts after the commit, without any notification.
         JsonNode parts = null!, red = null!;
         await Wait.UntilAsync(
             async () =>

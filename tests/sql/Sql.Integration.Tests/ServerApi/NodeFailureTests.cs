@@ -11,8 +11,8 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// A node that lacks memory, a registry or a function, or that is slow, neither leaves anything out nor does anything
-/// twice.
+/// Verifies that no record or statement is skipped or duplicated when a node is slow, runs out of memory, cannot reach
+/// the registry, or lacks a function.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
@@ -95,7 +95,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         const string Schema = """{"type":"record","name":"Row","fields":[{"name":"n","type":"int"}]}""";
         await sql.Schemas.RegisterAsync($"{failure}-value", new SchemaDefinition(SchemaFormat.Avro, Schema));
         await sql.RunAsync("SHOW STREAMS;");
-        // Without a plan, as ksqlDB writes it.
+        // Like the commands that ksqlDB writes, this command has no Milena plan.
         var command = new JsonObject
         {
             ["statement"] = $"CREATE STREAM numbers WITH (KAFKA_TOPIC='{failure}', VALUE_FORMAT='AVRO', PARTITIONS=1);",
@@ -111,7 +111,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         var lookUps = 0;
         await using var sql = await SqlInTest.StartAsync(broker, "unreadable_", onLookUp: () =>
         {
-            // A second try would succeed, where the node would wait for ever on a real registry.
+            // Only the first lookup fails, so an unwanted retry fails the assertion instead of hanging the test.
             if (Interlocked.Increment(ref lookUps) == 1)
             {
                 throw new RegistryException(42201, "The schema cannot be read.");
@@ -130,16 +130,16 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     [Fact]
     public async Task A_node_without_a_function_knows_the_query_and_leaves_its_work_to_others()
     {
-        await using var able = await SqlInTest.StartAsync(broker, "function_", WithFunctions.Value);
-        await able.RunAsync("""
+        await using var withFunction = await SqlInTest.StartAsync(broker, "function_", WithFunctions.Value);
+        await withFunction.RunAsync("""
             CREATE STREAM numbers (n INT) WITH (KAFKA_TOPIC='function_numbers', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM doubled WITH (KAFKA_TOPIC='function_doubled') AS SELECT TWICE(n) AS n FROM numbers;
             INSERT INTO numbers VALUES (2);
             """);
-        await using var unable = await SqlInTest.StartAsync(broker, "function_");
-        await unable.WhenRowsAsync("SELECT * FROM doubled;", "[4]");
-        await unable.WhenAsync(
-            async () => (await unable.RunAsync("EXPLAIN CSAS_DOUBLED_1;"))[0]!["queryDescription"]!["queryErrors"]!.ToJsonString(),
+        await using var withoutFunction = await SqlInTest.StartAsync(broker, "function_");
+        await withoutFunction.WhenRowsAsync("SELECT * FROM doubled;", "[4]");
+        await withoutFunction.WhenAsync(
+            async () => (await withoutFunction.RunAsync("EXPLAIN CSAS_DOUBLED_1;"))[0]!["queryDescription"]!["queryErrors"]!.ToJsonString(),
             errors => errors.Contains("TWICE", StringComparison.Ordinal));
     }
 
@@ -165,7 +165,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
     {
         var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var released = new TaskCompletionSource();
-        // The node hears late what the group has committed, if it asks before it is a member.
+        // If the node fetches the group's offsets before joining, delay the response until it is stale.
         var transport = new WatchedTransport
         {
             Responded = (key, _) =>
@@ -219,7 +219,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         const string Group = "_confluent-ksql-back_query_CTAS_COUNTS_1";
         var options = SqlInTest.Defaults with { NodeName = "node-1" };
         var isOpen = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        // As with a node that is killed, the cluster hears neither of the transaction's end nor of the member's.
+        // Simulate a killed node: neither EndTxn nor LeaveGroup reaches the broker.
         var transport = new WatchedTransport
         {
             Asking = (key, _) =>
@@ -253,7 +253,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
             await after.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
         }
 
-        // Other nodes need not wait for a node that stops in order.
+        // A node that stops gracefully leaves the group, so other nodes need not wait for it.
         Assert.Empty(await MembersAsync());
     }
 }

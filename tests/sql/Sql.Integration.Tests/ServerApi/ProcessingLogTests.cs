@@ -5,7 +5,8 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>What queries tell about the records that they read and leave out.</summary>
+/// <summary>Tests the processing log, in which queries report records that they cannot process.</summary>
+/// <remarks>Message type 0 is a deserialization error, 1 is a processing error, and 4 is a query failure.</remarks>
 [Trait("Set", "Full")]
 public sealed class ProcessingLogTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {

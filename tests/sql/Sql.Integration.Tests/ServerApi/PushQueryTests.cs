@@ -7,7 +7,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Queries with EMIT CHANGES, which go on for their reader alone.</summary>
+/// <summary>Tests EMIT CHANGES queries, which stream their rows to a single client.</summary>
 [Trait("Set", "Full")]
 public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -196,7 +196,7 @@ public sealed class PushQueryTests(BrokerFixture broker) : IClassFixture<BrokerF
         return Encoding.UTF8.GetString(buffer, 0, (await socket.ReceiveAsync(buffer, limit.Token)).Count);
     }
 
-    /// <summary>A body that has begun, and does not end yet.</summary>
+    /// <summary>A request body that sends the given text, and then stays open until the task completes.</summary>
     private sealed class OpenContent(string begin, Task end) : HttpContent
     {
         protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)

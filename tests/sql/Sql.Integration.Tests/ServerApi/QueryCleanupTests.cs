@@ -8,7 +8,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Queries and topics that are gone leave nothing in the cluster.</summary>
+/// <summary>Verifies that terminating a query or dropping a topic also deletes its dependent resources.</summary>
 [Trait("Set", "Full")]
 public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -76,6 +76,7 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
             Assert.NotNull(await sql.Schemas.GetVersionAsync($"{topic.Name}-value"));
         }
 
+        // Recreate the internal topics, as if the node had crashed before deleting them.
         await using var client = broker.CreateClient();
         foreach (var topic in internalTopics)
         {
@@ -134,13 +135,13 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     public async Task A_topic_that_was_made_again_meanwhile_stays()
     {
         await using var sql = await StartAsync("meanwhile_");
-        await using var leftovers = new QueryCleanup(sql.Client, sql.Schemas, NullLogger.Instance);
+        await using var cleanup = new QueryCleanup(sql.Client, sql.Schemas, NullLogger.Instance);
         var dropped = await sql.Client.Admin.CreateTopicAsync("meanwhile", 1);
         await sql.Client.Admin.DeleteTopicAsync("meanwhile");
         var recreated = await sql.Client.Admin.CreateTopicAsync("meanwhile", 1);
-        await leftovers.DeleteTopicAsync("meanwhile", dropped.Id);
+        await cleanup.DeleteTopicAsync("meanwhile", dropped.Id);
         Assert.Equal(recreated.Id, (await sql.Client.Admin.DescribeTopicAsync("meanwhile")).Id);
-        await leftovers.DeleteTopicAsync("meanwhile", recreated.Id);
+        await cleanup.DeleteTopicAsync("meanwhile", recreated.Id);
         await WhenGoneAsync(
             sql,
             async () =>

@@ -29,7 +29,8 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
     }
 
     /// <remarks>
-    /// The bad record changes the count before its result fails. When it is skipped, the count must be without it.
+    /// The bad record increments the count before writing its result fails. After the record is skipped, the count
+    /// must not include it.
     /// </remarks>
     [Theory]
     [MemberData(nameof(Runs))]
@@ -52,15 +53,16 @@ public sealed class QueryRetryTests(BrokerFixture broker) : IClassFixture<Broker
             ("processing.guarantee", guarantee));
         await WhenFailedAsync(sql, query, attempts: 3);
 
+        // Skip the bad record by moving the group's offset past it.
         await sql.RunAsync($"PAUSE {query};");
         var group = (string)(await sql.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["consumerGroupId"]!;
-        var behindBad = new Dictionary<TopicPartition, long>
+        var offsetAfterBadRecord = new Dictionary<TopicPartition, long>
         {
             [new(name, positions[badAt].Partition)] = positions[badAt].Offset + 1,
         };
         await Wait.WhenAsync(
             broker.NextChange,
-            () => sql.Client.Admin.AlterGroupOffsetsAsync(group, behindBad),
+            () => sql.Client.Admin.AlterGroupOffsetsAsync(group, offsetAfterBadRecord),
             result => result.Errors.Count == 0);
         await sql.RunAsync($"RESUME {query};");
         await sql.WhenCommittedAsync();

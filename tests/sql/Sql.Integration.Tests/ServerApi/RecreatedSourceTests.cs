@@ -32,7 +32,8 @@ public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<B
         await sql.RunAsync($"{Fill(before)} DROP STREAM {name} DELETE TOPIC;");
         await sql.RunAsync(Fill(after));
 
-        // The key belongs in the last of 12 partitions. A new client writes it behind the inserted row.
+        // With 12 partitions, key 2 hashes to the last one. Offset 1 shows that a client with fresh metadata chooses
+        // the same partition as the INSERT did.
         await using var client = broker.CreateClient();
         Assert.Equal(1, (await client.SendAsync(name, 2, "{}")).Offset);
     }

@@ -1,6 +1,6 @@
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Records with equal keys have to meet, whatever partitions they lie in.</summary>
+/// <summary>Verifies that equal keys join even if their formats place them in different partitions.</summary>
 [Trait("Set", "Full")]
 public sealed class RepartitionTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -18,7 +18,7 @@ public sealed class RepartitionTests(BrokerFixture broker) : IClassFixture<Broke
         string Create(string kind, string name, string format) =>
             $"CREATE {kind} {name} (id INT {(kind == "TABLE" ? "PRIMARY " : "")}KEY, v{name} INT) WITH (KAFKA_TOPIC='{name}_{left}_{right}', KEY_FORMAT='{format}', VALUE_FORMAT='JSON', PARTITIONS=4);";
         await sql.RunAsync(Create("TABLE", "a", left) + Create("TABLE", "b", right) + Create("STREAM", "s", left));
-        // Each entry of b has a partner in a by its key, and another one by its value.
+        // Each row of b matches one row of a by a's key, and another by a's value. The values of b sum to 1900.
         await sql.RunAsync(
             string.Concat(
                 Enumerable.Range(0, Count)
@@ -42,8 +42,8 @@ public sealed class RepartitionTests(BrokerFixture broker) : IClassFixture<Broke
         await sql.RunAsync(Insert(Count / 2));
         if (right == "AVRO")
         {
-            // This table comes through a topic of the query, so the stream waits for it: until the table has later
-            // records in each partition. They must not pass the first ones on the way.
+            // Table b is repartitioned, so the join waits until each of its partitions has a later record. Write such
+            // records only after the first ones are committed, so that they cannot overtake them.
             await sql.WhenCommittedAsync($"_confluent-ksql-join_{left}_{right}query_CSAS_SEEN_5", $"b_{left}_{right}");
             var later = DateTimeOffset.UtcNow.AddMinutes(1).ToUnixTimeMilliseconds();
             await sql.RunAsync(

@@ -13,6 +13,7 @@ public sealed class SmallHeapTests
         const int Rows = 700;
         var address = $"127.0.0.1:{FreePorts.One()}";
         using var node = new NodeProcess();
+        // The heap is limited to 256 MiB, and the query writes 700 rows of 500 kB.
         node.Variables["DOTNET_GCHeapHardLimit"] = "0x10000000";
         node.Start([.. NodeProcess.SmallCoordinators, "--sql-listen", address]);
         using var http = new HttpClient { Timeout = Wait.Timeout };

@@ -30,7 +30,7 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
     }
 
-    /// <summary>No timeout that a stall of the machine could reach, and short waits for rebalances.</summary>
+    /// <summary>Timeouts that tolerate a stalled test machine, and a short heartbeat for fast rebalances.</summary>
     public static SqlOptions Defaults { get; } = new()
     {
         ResponseTimeout = Wait.Timeout,
@@ -47,8 +47,8 @@ internal sealed partial class SqlInTest : IAsyncDisposable
 
     public Uri Address => _server.Address;
 
-    /// <param name="service">Servers of one id run the same statements.</param>
-    /// <param name="transport">The server's way to the broker; null for one without sockets.</param>
+    /// <param name="service">The service ID. Servers with the same ID share their statements.</param>
+    /// <param name="transport">The transport to the broker, or null for an in-process connection.</param>
     /// <param name="onLookUp">Called before the server reads a schema.</param>
     public static async Task<SqlInTest> StartAsync(
         BrokerFixture broker,
@@ -75,7 +75,7 @@ internal sealed partial class SqlInTest : IAsyncDisposable
     public int ListenForPostgres() => _server.ListenForPostgres(new IPEndPoint(IPAddress.Loopback, 0)).Port;
 
     /// <summary>Runs statements, and asserts that they succeed.</summary>
-    /// <returns>An entity for each that has one.</returns>
+    /// <returns>The response entities. Some statements do not produce one.</returns>
     public async Task<JsonArray> RunAsync(string statements, JsonObject? properties = null)
     {
         var response =
@@ -93,7 +93,7 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         return response.Json;
     }
 
-    /// <summary>Asks a query that ends.</summary>
+    /// <summary>Runs a query to completion, and asserts that it succeeds.</summary>
     /// <returns>The columns of each row, as JSON.</returns>
     public async Task<IReadOnlyList<string>> QueryAsync(string query)
     {
@@ -107,8 +107,8 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         WhenResultAsync(query, found => found.SequenceEqual(rows), string.Join(' ', rows));
 
     /// <summary>
-    /// Completes with all rows when a query gives this one, which shows that all records before that row's are
-    /// processed.
+    /// Waits until the query's result contains <paramref name="row"/>, and returns all rows. The row serves as a
+    /// marker that all earlier records have been processed.
     /// </summary>
     public async Task<IReadOnlyList<string>> WhenHasRowAsync(string query, string row)
     {
@@ -117,10 +117,10 @@ internal sealed partial class SqlInTest : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reads a value after each change of this server, of the others and of the broker, until it is the expected one.
+    /// Rereads a value whenever this server, <paramref name="others"/> or the broker changes, until it is as expected.
     /// </summary>
     /// <remarks>
-    /// For statements, the states of queries, groups, commits and topics. New records are no such change.
+    /// Changes to statements, query states, groups, commits and topics trigger a read. New records do not.
     /// </remarks>
     public async Task<T> WhenAsync<T>(Func<Task<T>> read, Func<T, bool> isExpected, params SqlInTest[] others)
     {

@@ -21,7 +21,7 @@ public sealed class StatementLimitTests(BrokerFixture broker) : IClassFixture<Br
             CREATE STREAM deep (a deepest) WITH (KAFKA_TOPIC='deep{max}', VALUE_FORMAT='JSON', PARTITIONS=1);
             CREATE STREAM copies WITH (KAFKA_TOPIC='deep{max}_copies') AS SELECT * FROM deep;
             """);
-        // The test reads JSON as clients do, 64 levels deep. Nothing is cut off.
+        // The responses parse within the default JSON depth limit of 64, and still contain the innermost type.
         Assert.All(
             await sql.RunAsync(Responses),
             response => Assert.Contains("INTEGER\"", response!.ToJsonString(), StringComparison.Ordinal));

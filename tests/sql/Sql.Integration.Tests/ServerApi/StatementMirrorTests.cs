@@ -7,8 +7,8 @@ using Milena.Sql.Server.Mirroring;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// The source is a command topic in ksqlDB's form on the same broker, so both sides have the same records at the same
-/// offsets.
+/// Tests mirroring of SQL statements. The source is a ksqlDB command topic on the same broker, so source and target
+/// have the same records at the same offsets.
 /// </summary>
 public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -49,9 +49,10 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
             await Client.SendAsync<string, string>("things", null, $$"""{"N":{{n}}}""");
         }
 
-        var read = new Dictionary<TopicPartition, long> { [new("things", 0)] = 2 };
-        (await Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-old_query_CSAS_BIG_17", read)).ThrowIfFailed();
+        var sourceOffsets = new Dictionary<TopicPartition, long> { [new("things", 0)] = 2 };
+        (await Client.Admin.AlterGroupOffsetsAsync("_confluent-ksql-old_query_CSAS_BIG_17", sourceOffsets)).ThrowIfFailed();
 
+        // Before the cutover, the copied queries are paused. ODD needs user action, because its function is missing.
         var notes = await mirror.CopyAsync(Topics(switched: false, "things", "BIG", "COUNTS"), default);
         Assert.Equal(
             [("ODD", true), ("CSAS_BIG_17", false), ("CTAS_COUNTS_19", false)],
@@ -60,14 +61,14 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         Assert.Empty(await sql.QueryAsync("SELECT * FROM big;"));
         Assert.DoesNotContain("GONE", (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name));
 
-        // Another node has taken over the mirror's work.
+        // The cutover uses a new mirror instance, as if another node had taken over.
         mirror = new StatementMirror(
             Client, Client, sql.Schemas, new SqlOptions { ServiceId = "moved_" }, "old_", CommitAsync);
         notes = await mirror.CopyAsync(Topics(switched: true, "things", "BIG", "COUNTS"), default);
         Assert.Equal([("ODD", true), ("CTAS_COUNTS_19", true)], notes.Select(note => (note.Subject, note.NeedsUser)));
         await sql.WhenRowsAsync("SELECT * FROM big;", "[3]", "[4]");
 
-        // The source is taken down.
+        // Decommissioning the source after the cutover must not affect the target's queries.
         await WriteCommandAsync("old_", "terminate/ALL/execute", "TERMINATE ALL;");
         await WriteCommandAsync("old_", "stream/BIG/drop", "DROP STREAM big DELETE TOPIC;");
         Assert.Contains(
@@ -124,12 +125,13 @@ public sealed class StatementMirrorTests(BrokerFixture broker) : IClassFixture<B
         var notes = await mirror.CopyAsync(Topics(switched: false), default);
         Assert.Equal(["A", "query INSERTQUERY_1", "INSERTQUERY_3"], notes.Select(note => note.Subject));
 
-        const string Own = "_confluent-ksql-own__command_topic";
+        // Duplicate the last copied command.
+        const string LocalCommandTopic = "_confluent-ksql-own__command_topic";
         await using var consumer = Client.CreateConsumer<string, byte[]>();
-        var end = (await Client.Admin.ListOffsetsAsync(Own, OffsetSpec.Latest))[0].Offset!.Value;
-        consumer.Assign(new Dictionary<TopicPartition, long> { [new(Own, 0)] = end - 1 });
+        var end = (await Client.Admin.ListOffsetsAsync(LocalCommandTopic, OffsetSpec.Latest))[0].Offset!.Value;
+        consumer.Assign(new Dictionary<TopicPartition, long> { [new(LocalCommandTopic, 0)] = end - 1 });
         var last = (await consumer.NextBatchAsync())[0];
-        await Client.SendAsync(Own, last.Key, last.Value, last.Headers);
+        await Client.SendAsync(LocalCommandTopic, last.Key, last.Value, last.Headers);
         await sql.RunAsync("INSERT INTO a (mine) VALUES (1); CREATE TYPE later AS INT;");
         await WhenQueriesAsync(sql, "INSERTQUERY_3 PAUSED");
     }

@@ -87,7 +87,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     [Fact]
     public async Task The_topic_of_a_ksqldb_cluster_is_taken_over()
     {
-        // As its servers write it: settings are numbers and booleans too, and the plan is their own.
+        // Write commands in ksqlDB's format: setting values need not be strings, and the plan is ksqlDB's own.
         await broker.Client.Admin.CreateTopicAsync("taken-over", partitions: 1);
         foreach (var (key, statement) in new[]
         {
@@ -173,7 +173,7 @@ public sealed class StatementTests(BrokerFixture broker) : IClassFixture<BrokerF
     [Fact]
     public async Task A_server_is_ready_where_the_last_offsets_have_no_statement()
     {
-        // ksqlDB writes in transactions, whose marks are such offsets.
+        // ksqlDB's transaction markers occupy offsets that have no statement. A deleted record simulates one.
         const string topic = "_confluent-ksql-marked__command_topic";
         await broker.Client.Admin.CreateTopicAsync(topic, partitions: 1);
         await broker.Client.SendAsync(topic, "one", "{}");

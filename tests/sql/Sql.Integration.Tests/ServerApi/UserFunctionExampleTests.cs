@@ -5,7 +5,7 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
 /// <summary>
-/// Does what <c>src/sql/Sql.Api/Package.md</c> tells its reader to do, with a server in place of the program.
+/// Runs the examples of <c>src/sql/Sql.Api/Package.md</c> against an in-process SQL server.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : IClassFixture<BrokerFixture>

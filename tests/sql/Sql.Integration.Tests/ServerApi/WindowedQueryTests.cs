@@ -3,7 +3,7 @@ using Milena.Sql.Tests.Windows;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>The same records as in the tests without a broker, through the topics and stores of a real query.</summary>
+/// <summary>Runs the input of the window unit tests through a real query, with its topics and state stores.</summary>
 public sealed class WindowedQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Theory]

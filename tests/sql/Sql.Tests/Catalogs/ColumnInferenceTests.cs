@@ -12,7 +12,7 @@ using Milena.Sql.Testing;
 namespace Milena.Sql.Tests.Catalogs;
 
 /// <summary>
-/// The columns of the schema <c>topics</c>. A guess never changes a value, and never leaves one out in silence.
+/// Tests column inference for the SQL schema <c>topics</c>. Inference must never alter or silently omit a value.
 /// </summary>
 public sealed class ColumnInferenceTests
 {

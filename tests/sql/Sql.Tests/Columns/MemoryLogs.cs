@@ -46,11 +46,11 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
         foreach (var partitionRecords in records.GroupBy(record => record.Partition))
         {
             var offset = 0L;
-            for (var left = new Queue<StoredRecord>(partitionRecords); left.Count > 0;)
+            for (var remaining = new Queue<StoredRecord>(partitionRecords); remaining.Count > 0;)
             {
                 offset += random?.Next(8) == 0 ? random.Next(3 * ChunkLength) : 0;
                 using var builder = new RecordBatchBuilder { BaseOffset = offset };
-                for (var count = random?.Next(1, 60) ?? 100; count > 0 && left.TryDequeue(out var record); count--)
+                for (var count = random?.Next(1, 60) ?? 100; count > 0 && remaining.TryDequeue(out var record); count--)
                 {
                     builder.Add(record.TimestampMs, record.Key, record.Value);
                     _records[topic][partitionRecords.Key].Add(record with { Offset = offset++ });

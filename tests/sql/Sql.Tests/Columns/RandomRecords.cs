@@ -43,7 +43,7 @@ internal sealed class RandomRecords(Random random, double oddity)
 
     private bool IsOdd => random.NextDouble() < oddity;
 
-    /// <param name="hasIntKeys">Otherwise the keys are texts.</param>
+    /// <param name="hasIntKeys">True for INT keys, false for STRING keys.</param>
     public IEnumerable<StoredRecord> Generate(int count, int partitions, bool hasIntKeys)
     {
         var names = Names;
@@ -51,6 +51,7 @@ internal sealed class RandomRecords(Random random, double oddity)
         var comma = ",";
         for (var number = 0; number < count; number++)
         {
+            // Occasionally change the layout: the set of fields, their case and order, and the whitespace.
             if (random.Next(100) == 0)
             {
                 names =
@@ -121,16 +122,19 @@ internal sealed class RandomRecords(Random random, double oddity)
 
     private byte[]? Distort(List<string> fields)
     {
-        var whole = Encoding.UTF8.GetBytes($"{{{string.Join(',', fields)}}}");
-        var at = random.Next(whole.Length);
+        var json = Encoding.UTF8.GetBytes($"{{{string.Join(',', fields)}}}");
+        var position = random.Next(json.Length);
+
+        // The cases in order: tombstone, truncation, changed byte, removed byte, byte order mark, trailing bytes,
+        // JSON without fields, and an extra field with a duplicate or unusual name.
         return random.Next(9) switch
         {
             0 => null,
-            1 => whole[..at],
-            2 => [.. whole[..at], (byte)random.Next(256), .. whole[(at + 1)..]],
-            3 => [.. whole[..at], .. whole[(at + 1)..]],
-            4 => [0xEF, 0xBB, 0xBF, .. whole],
-            5 => [.. whole, .. Pick<byte[]>([0, 0], [(byte)' '], [(byte)'x'], whole)],
+            1 => json[..position],
+            2 => [.. json[..position], (byte)random.Next(256), .. json[(position + 1)..]],
+            3 => [.. json[..position], .. json[(position + 1)..]],
+            4 => [0xEF, 0xBB, 0xBF, .. json],
+            5 => [.. json, .. Pick<byte[]>([0, 0], [(byte)' '], [(byte)'x'], json)],
             6 => Encoding.UTF8.GetBytes(Pick("null", "{}", " { } ", "[]", "7", "")),
             _ => Encoding.UTF8.GetBytes(
                 $"{{{string.Join(',', fields.Append(Pick(OddFields)).OrderBy(_ => random.Next(2)))}}}"),

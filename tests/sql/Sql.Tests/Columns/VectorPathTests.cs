@@ -14,8 +14,8 @@ using Milena.Support;
 namespace Milena.Sql.Tests.Columns;
 
 /// <summary>
-/// The row path is the oracle: batches of columns give the same rows, errors and dropped records, whether they are
-/// cached or not.
+/// Compares vectorized execution on column batches (the vector path) with row-by-row execution (the row path). Both
+/// must produce the same rows, errors and dropped records, with or without the column cache.
 /// </summary>
 public sealed class VectorPathTests
 {
@@ -41,8 +41,8 @@ public sealed class VectorPathTests
         var succeeded = 0;
         for (var round = 0; round < Rounds; round++)
         {
-            // Most aggregates of ksqlDB's dialect get the rows of several readers as they come, which changes their
-            // last digits.
+            // Use parallel readers only for the PostgreSQL dialect. Most ksqlDB aggregates process rows in arrival
+            // order, so their last digits would vary between runs.
             var isPostgres = round % 3 > 0;
             logs.Readers = isPostgres && round % 4 == 0 ? 3 : 1;
             var query = new RandomScans(random, isPostgres, hasIntKeys).Next(mayEndEarly: logs.Readers == 1);
@@ -57,7 +57,7 @@ public sealed class VectorPathTests
         Assert.InRange(succeeded, Rounds / 4, Rounds);
     }
 
-    /// <summary>One column at a time, so that the other columns are only checked.</summary>
+    /// <summary>Also selects subsets of the columns, so that the other columns are validated but not decoded.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
     public async Task Odd_records_are_decoded_and_dropped_as_on_the_row_path(int seed)
@@ -95,7 +95,7 @@ public sealed class VectorPathTests
         Assert.True(await CompareAsync(engine, query, isPostgres: true, logs));
         logs.Cache.Clear();
 
-        // One reader of these logs never leaves its thread. The row path takes more than 100 bytes for a row.
+        // With one reader, the query runs entirely on this thread. The row path allocates over 100 bytes per row.
         var before = GC.GetAllocatedBytesForCurrentThread();
         await QueryAsync(engine, query, isPostgres: true, logs);
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / count, 0, 50);
@@ -229,7 +229,7 @@ public sealed class VectorPathTests
     }
 
     /// <returns>
-    /// The rows, the dropped records, and the error. Of several readers, only what does not depend on their race.
+    /// The rows, the dropped records and any error, as lines. With parallel readers, order-dependent details are omitted.
     /// </returns>
     private static async Task<List<string>> QueryAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
     {

@@ -10,8 +10,8 @@ using Milena.Sql.Types;
 namespace Milena.Sql.Tests.Dialect;
 
 /// <summary>
-/// Each line of the files beside this one has an expression, and the response that <c>answer.sh</c> got from PostgreSQL
-/// 15.
+/// Compares expression results with PostgreSQL 15. Each line of the .txt files in this folder has an expression and
+/// PostgreSQL's result, as recorded by <c>answer.sh</c>.
 /// </summary>
 public sealed class PostgresExpressionTests
 {

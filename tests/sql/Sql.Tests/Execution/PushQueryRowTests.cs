@@ -4,7 +4,7 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests.Execution;
 
-/// <summary>What a query gives whose rows go to a reader, and not to a topic.</summary>
+/// <summary>Tests the output columns of a push query, whose rows go to a client instead of a topic.</summary>
 public sealed class PushQueryRowTests
 {
     private static readonly string[] Statements =
@@ -14,6 +14,7 @@ public sealed class PushQueryRowTests
         "CREATE TABLE visits AS SELECT id, COUNT(*) AS n FROM clicks WINDOW SESSION (5 SECONDS) GROUP BY id;",
     ];
 
+    // For each output column, "keys" has the index of the key that the column holds, or "-" for none.
     [Theory]
     [InlineData("SELECT * FROM clicks EMIT CHANGES;", "ID, PAGE", "0, -")]
     [InlineData("SELECT page, rowtime FROM clicks EMIT CHANGES;", "PAGE, ROWTIME", "-, -")]

@@ -11,6 +11,8 @@ public sealed class StateRowFormatTests
     public void Each_type_keeps_its_bytes()
     {
         const string wide = "1234567890123456789012345678901.5";
+
+        // Each value starts with a tag: 00 for null, 01 for a value, and 02 for a wide decimal stored as text.
         (SqlType Type, object? Value, string Hex)[] columns =
         [
             (SqlType.String, null, "00"),

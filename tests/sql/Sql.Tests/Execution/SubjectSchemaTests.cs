@@ -7,8 +7,8 @@ using Milena.Sql.Testing;
 namespace Milena.Sql.Tests.Execution;
 
 /// <summary>
-/// A stream that took its columns from a subject writes with that subject's schema. The codecs of the REST proxy read
-/// its records.
+/// Verifies that a stream whose columns were inferred from a subject writes with that subject's schema. The tests
+/// decode the records with the REST proxy's codecs.
 /// </summary>
 public sealed class SubjectSchemaTests : IDisposable
 {
@@ -37,6 +37,7 @@ public sealed class SubjectSchemaTests : IDisposable
         }
         """;
 
+    /// <summary>Lacks its closing brackets, so that tests can append fields.</summary>
     private const string Person = """
         {"type": "record", "name": "Person", "fields": [{"name": "name", "type": "string", "confluent:tags": ["PII"]}, {"name": "age", "type": "int"}
         """;

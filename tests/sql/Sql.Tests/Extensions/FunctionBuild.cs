@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace Milena.Sql.Tests.Extensions;
 
-/// <summary>Compiles functions for SQL into folders, as their users' builds do.</summary>
+/// <summary>Compiles user-defined SQL functions into an assembly, as a user's build would.</summary>
 internal static class FunctionBuild
 {
     private static readonly MetadataReference[] Platform =
@@ -13,14 +13,14 @@ internal static class FunctionBuild
                 .Select(path => MetadataReference.CreateFromFile(path))
         ];
 
-    /// <param name="needed">Assemblies that it uses. They have to lie beside it.</param>
+    /// <param name="needed">The paths of referenced assemblies, which must be in the same folder at run time.</param>
     /// <returns>The assembly's file.</returns>
     public static string Compile(string folder, string name, string source, params string[] needed)
     {
-        const string About = """[assembly: System.Reflection.AssemblyCompany("Acme")] [assembly: System.Reflection.AssemblyInformationalVersion("1.2.3+0123456")]""";
+        const string AssemblyAttributes = """[assembly: System.Reflection.AssemblyCompany("Acme")] [assembly: System.Reflection.AssemblyInformationalVersion("1.2.3+0123456")]""";
         var compilation = CSharpCompilation.Create(
             name,
-            [CSharpSyntaxTree.ParseText(About), CSharpSyntaxTree.ParseText(source)],
+            [CSharpSyntaxTree.ParseText(AssemblyAttributes), CSharpSyntaxTree.ParseText(source)],
             [.. Platform, .. needed.Select(path => MetadataReference.CreateFromFile(path))],
             new CSharpCompilationOptions(
                 OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));

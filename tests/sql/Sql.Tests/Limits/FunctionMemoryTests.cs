@@ -18,15 +18,15 @@ using Milena.Support;
 namespace Milena.Sql.Tests.Limits;
 
 /// <summary>
-/// Calls every function, operator and cast with large arguments, and compares what it allocates with the budget that it
-/// has.
+/// Calls every function, operator and cast with large arguments, and verifies that its allocations stay within the
+/// statement's memory budget.
 /// </summary>
 public sealed class FunctionMemoryTests
 {
-    /// <summary>For small calls, the free bytes of a statement, and exceptions.</summary>
+    /// <summary>Tolerance for small calls, for a statement's unreserved allowance, and for exception objects.</summary>
     private const long SlackBytes = 256 << 10;
 
-    /// <summary>The measurement includes garbage, for which the heap has as much space again as the budget.</summary>
+    /// <summary>Measured allocations include garbage. The heap allows for garbage up to the size of the budget.</summary>
     private const int GarbageFactor = 2;
 
     private static readonly int Length = TestProfile.IsNightly ? 40_000 : 16_000;
@@ -253,16 +253,16 @@ public sealed class FunctionMemoryTests
         var random = new Random(1);
         for (var round = 0; round < Math.Min(count, MaxCalls); round++)
         {
-            var rest = count <= MaxCalls ? round : random.NextInt64(count);
+            var combinationIndex = count <= MaxCalls ? round : random.NextInt64(count);
             var arguments = new object?[types.Length];
             for (var i = 0; i < arguments.Length; i++)
             {
-                arguments[i] = choices[i][rest % choices[i].Length];
-                rest /= choices[i].Length;
+                arguments[i] = choices[i][combinationIndex % choices[i].Length];
+                combinationIndex /= choices[i].Length;
             }
 
-            // The second budget is just too small for what the first call has allocated. The third call rules out the
-            // filling of caches.
+            // Measure with a large budget, then call again with a budget slightly too small for that allocation.
+            // Confirm a violation with a third call, because the second may only have filled a cache.
             var allocated = MeasureAllocatedBytes(call, arguments, 256L * Length);
             var maxBytes = (allocated - SlackBytes) / GarbageFactor * 9 / 10;
             bool Exceeds() =>

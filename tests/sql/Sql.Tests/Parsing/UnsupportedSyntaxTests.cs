@@ -5,7 +5,8 @@ using Milena.Sql.Testing;
 namespace Milena.Sql.Tests.Parsing;
 
 /// <summary>
-/// Each statement is refused with the name of what is missing. The message's example gives the first row shown here.
+/// Verifies that unsupported syntax is rejected with a message that names the feature and suggests an alternative.
+/// The tests run the suggested alternative and check its first row.
 /// </summary>
 public sealed class UnsupportedSyntaxTests
 {

@@ -10,7 +10,7 @@ namespace Milena.Sql.Tests.PullQueries;
 /// <summary>A session of PostgreSQL's dialect in UTC that sees streams and tables, and no system catalog.</summary>
 internal sealed class PlainSession(Catalog catalog) : IPgSession, IPgCatalog
 {
-    /// <summary>The types that tests ask <c>pg_typeof</c> for. Their places serve as OIDs.</summary>
+    /// <summary>The types that tests pass to <c>pg_typeof</c>. Their 1-based positions serve as OIDs.</summary>
     private static readonly SqlType?[] Types = [SqlType.Bigint, SqlType.Double, SqlType.Timestamp, PgTypes.Numeric];
 
     public string User => "test";

@@ -2,28 +2,26 @@ namespace Milena.Sql.Tests.PullQueries;
 
 /// <summary>Makes tables and queries at random, in the SQL that both Milena and SQLite understand.</summary>
 /// <remarks>
-/// Where the meanings differ on purpose, the queries keep away:
+/// The queries avoid the intentional differences between the two:
 /// <list type="bullet">
 /// <item>
-/// A comparison with null is false here and unknown there, so that NOT stands only before what is never null, and no
-/// condition is a result.
+/// A comparison with null is false in Milena and unknown in SQLite. NOT is therefore applied only to non-null operands,
+/// and conditions are never selected as results.
 /// </item>
 /// <item>
-/// SUM and AVG of nothing are 0 here and null there, so that they get values that are never null, in groups that have
-/// rows.
+/// SUM and AVG of no values are 0 in Milena and null in SQLite, so they get only non-null values in non-empty groups.
 /// </item>
 /// <item>
-/// A division by zero makes all of an expression null here, and only the division there, so that none happens.
+/// Division by zero makes the whole expression null in Milena, but only the quotient in SQLite, so no divisor is zero.
 /// </item>
 /// <item>
-/// A null that is joined to a text leaves the text here, and makes it null there, so that no text is null where it is
-/// joined.
+/// Concatenation ignores a null operand in Milena and returns null in SQLite, so its operands are never null.
 /// </item>
 /// </list>
 /// </remarks>
 internal sealed class RandomQueries(int seed)
 {
-    /// <summary>The columns of both tables. Only ID is never null, and never there twice.</summary>
+    /// <summary>The columns of both tables. Only ID is unique and non-null.</summary>
     public static readonly (string Name, string Type)[] Columns =
         [("ID", "INT"), ("K", "INT"), ("N", "INT"), ("D", "DOUBLE"), ("S", "STRING")];
 
@@ -85,7 +83,7 @@ internal sealed class RandomQueries(int seed)
                 break;
         }
 
-        // Only rows that are the same are equal in all columns, so that their order does not matter.
+        // Sort by all columns, so that only identical rows tie and the result is deterministic.
         var isOrdered = Flip();
         var order = isOrdered ? " ORDER BY " + string.Join(", ", Enumerable.Range(1, columns).Select(SortKey)) : "";
         var limit = isOrdered && Flip() ? Limit() : "";
@@ -210,7 +208,7 @@ internal sealed class RandomQueries(int seed)
         _ => $"(CASE WHEN {Condition(tables, depth: 3)} THEN {Integer(tables, depth + 1)} ELSE {_random.Next(5)} END)",
     };
 
-    /// <summary>Texts are joined without null: SQLite makes the whole null, and ksqlDB leaves that part out.</summary>
+    /// <summary>Generates a string expression. COALESCE avoids concatenating null, on which the engines differ.</summary>
     private string Text(string[] tables) =>
         _random.Next(3) == 0 ? $"(COALESCE({Pick(tables)}.S, '') || '{Pick(Texts)}')" : $"{Pick(tables)}.S";
 }

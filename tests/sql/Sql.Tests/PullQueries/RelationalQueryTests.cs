@@ -15,8 +15,8 @@ using Milena.Support;
 namespace Milena.Sql.Tests.PullQueries;
 
 /// <summary>
-/// Joins, groups, windows and subqueries in PostgreSQL's dialect give the responses that <c>relations.txt</c> has from
-/// PostgreSQL.
+/// Compares joins, groups, windows and subqueries in the PostgreSQL dialect with the PostgreSQL results recorded in
+/// <c>relations.txt</c>.
 /// </summary>
 public sealed partial class RelationalQueryTests
 {
@@ -58,13 +58,13 @@ public sealed partial class RelationalQueryTests
     public async Task Queries_have_the_results_of_PostgreSQL_however_many_readers_share_a_stream(int readers)
     {
         var engine = CreateEngine();
-        var wrong = new List<string>();
+        var differences = new List<string>();
         foreach (var (query, rows) in Cases)
         {
-            wrong.AddRange(FindDifferences(query, rows, await QueryAsync(engine, query, new Topics(readers))));
+            differences.AddRange(FindDifferences(query, rows, await QueryAsync(engine, query, new Topics(readers))));
         }
 
-        Assert.True(wrong.Count == 0, string.Join('\n', wrong));
+        Assert.True(differences.Count == 0, string.Join('\n', differences));
         Assert.True(Cases.Count() > 100);
     }
 
@@ -198,12 +198,15 @@ public sealed partial class RelationalQueryTests
         }
     }
 
+    // Matches a query line, followed by its expected rows, each indented by two spaces.
     [GeneratedRegex(@"^([^#\s].*)\n(?:  (.*)\n)*", RegexOptions.Multiline)]
     private static partial Regex Case();
 
+    // Matches a top-level ORDER BY: only balanced parentheses follow it.
     [GeneratedRegex(@"ORDER BY(?:[^()]|\([^()]*\)|\((?:[^()]|\([^()]*\))*\))*$")]
     private static partial Regex Ordered();
 
+    // Matches a Unix timestamp in milliseconds.
     [GeneratedRegex(@"\d{13}")]
     private static partial Regex Time();
 
@@ -267,7 +270,7 @@ public sealed partial class RelationalQueryTests
 
         public IEnumerable<string> Orders { get; init; } = Records["orders"];
 
-        /// <summary>What it reports as the number of records; null for the true one.</summary>
+        /// <summary>Overrides the reported record count. Null reports the actual count.</summary>
         public long? Count { get; init; }
 
         public IAsyncEnumerable<StoredRecord> ReadAsync(Source source, byte[]? key, CancellationToken cancellation) =>

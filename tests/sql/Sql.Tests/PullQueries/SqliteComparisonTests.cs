@@ -6,7 +6,7 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests.PullQueries;
 
-/// <summary>SQLite serves the same random queries on the same random tables.</summary>
+/// <summary>Compares Milena with SQLite on random queries over random tables.</summary>
 [Trait("Set", "Full")]
 public sealed class SqliteComparisonTests
 {
@@ -93,7 +93,7 @@ public sealed class SqliteComparisonTests
             }
         }
 
-        // SQLite takes upper and lower case for the same with LIKE, unless configured otherwise.
+        // SQLite's LIKE is case-insensitive by default.
         CreateCommand(connection, "PRAGMA case_sensitive_like = ON").ExecuteNonQuery();
         return connection;
     }
@@ -130,7 +130,7 @@ public sealed class SqliteComparisonTests
         _ => TextOf(value.GetDouble()),
     };
 
-    /// <summary>Averages may differ in their last digit. Zero has no sign.</summary>
+    /// <summary>Rounds, because averages may differ in the last digit. Adding 0.0 turns -0 into 0.</summary>
     private static string TextOf(double number) =>
         (Math.Round(number, 9) + 0.0).ToString("R", CultureInfo.InvariantCulture);
 }

@@ -7,7 +7,7 @@ using QueryResult = Milena.Sql.PullQueries.PullQueryResult;
 
 namespace Milena.Sql.Tests.PullQueries;
 
-/// <summary>What queries that end read, and how much of it they keep.</summary>
+/// <summary>Tests which records pull queries read, and how many rows they hold in memory.</summary>
 public sealed class TopicScanTests
 {
     private const string Stream =
@@ -142,6 +142,7 @@ public sealed class TopicScanTests
     {
         public List<string?> Keys { get; } = [];
 
+        /// <summary>The number of records read so far.</summary>
         public int Read { get; private set; }
 
         public async IAsyncEnumerable<StoredRecord> ReadAsync(

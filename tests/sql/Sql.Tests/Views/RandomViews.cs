@@ -1,18 +1,19 @@
 namespace Milena.Sql.Tests.Views;
 
 /// <summary>
-/// Seeded queries and inputs. Each query within another has the columns k, g, v and t, so that all operators nest.
+/// Generates seeded random queries and input. Every subquery returns the columns k, g, v and t, so any operators can
+/// be nested.
 /// </summary>
-/// <remarks>Rows that an order does not tell apart are equal, so each query has one result.</remarks>
+/// <remarks>Rows that tie in an ORDER BY are identical, so each query has a deterministic result.</remarks>
 internal sealed class RandomViews(Random random)
 {
-    /// <summary>No row of a stream is further behind an earlier one.</summary>
+    /// <summary>The maximum time by which a row's timestamp lags behind that of an earlier row.</summary>
     public const int MaxLateMs = 6000;
 
     private const string Columns = "k, g, v, t";
     private const string Window = "date_bin(interval '5 seconds', t, timestamp '1970-01-01')";
 
-    /// <summary>Long texts fill the pages of a group with few rows.</summary>
+    /// <summary>Includes long strings, so that even a group with few rows fills its state pages.</summary>
     private static readonly string?[] Texts = ["a", "b", "c", "B", "", null, new('x', 700), new('y', 1500)];
 
     private int _joins;
@@ -106,10 +107,10 @@ internal sealed class RandomViews(Random random)
             () => $"WITH c AS ({Rows(depth - 1, isPostgres)}) SELECT x.k AS k, x.g AS g, y.v AS v, x.t AS t FROM c x "
                 + "JOIN (SELECT k, MAX(v) AS v FROM c GROUP BY k) y ON x.k = y.k",
         ];
-        var (ownPlain, ownJoins) = isPostgres ? (PostgresOnly(From), PostgresJoins(From)) : ([], []);
-        var choices = plain.Concat(ownPlain).Concat(_joins < 2 ? joins.Concat(ownJoins) : []).ToArray();
+        var (postgresPlain, postgresJoins) = isPostgres ? (PostgresOnly(From), PostgresJoins(From)) : ([], []);
+        var choices = plain.Concat(postgresPlain).Concat(_joins < 2 ? joins.Concat(postgresJoins) : []).ToArray();
         var chosen = random.Next(choices.Length);
-        _joins += chosen >= plain.Length + ownPlain.Length ? 1 : 0;
+        _joins += chosen >= plain.Length + postgresPlain.Length ? 1 : 0;
         return choices[chosen]();
     }
 

@@ -25,7 +25,8 @@ internal sealed record InputRow(string Source, int Id, int? K, string? G, long? 
 }
 
 /// <summary>
-/// A view on the streams s and r and the table u, beside the same query asked once. Rows are compared as sorted texts.
+/// Maintains a view over the streams s and r and the table u, and can run the same query as a pull query for
+/// comparison. Both results are returned as sorted text rows.
 /// </summary>
 internal sealed class SimulatedView : IDisposable
 {
@@ -38,7 +39,7 @@ internal sealed class SimulatedView : IDisposable
     private readonly Select _query;
     private readonly Dictionary<string, int> _partitions;
 
-    /// <param name="partitions">Of s, r and u.</param>
+    /// <param name="partitions">The partition counts of s, r and u.</param>
     public SimulatedView(string sql, int[] partitions, TimeSpan? grace, Random random, bool isPostgres = true)
     {
         _engine = new Engine(_host, new Dictionary<string, string>());

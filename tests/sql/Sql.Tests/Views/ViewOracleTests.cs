@@ -6,7 +6,8 @@ using Milena.Support;
 namespace Milena.Sql.Tests.Views;
 
 /// <summary>
-/// Random views on random input, with updates, deletions, late records, several partitions and killed tasks.
+/// Compares random views with the equivalent pull queries, under updates, deletions, late records, multiple partitions
+/// and killed tasks.
 /// </summary>
 public sealed class ViewOracleTests
 {
@@ -95,7 +96,7 @@ public sealed class ViewOracleTests
                 ? [1, 1, 1]
                 : [random.Next(1, 4), random.Next(1, 4), random.Next(1, 4)];
             TimeSpan? grace = random.Next(2) == 0 ? TimeSpan.FromMilliseconds(RandomViews.MaxLateMs) : null;
-            var what = $"Seed {seed}, partitions {string.Join(' ', partitions)}, grace {grace}: {sql}";
+            var description = $"Seed {seed}, partitions {string.Join(' ', partitions)}, grace {grace}: {sql}";
             try
             {
                 using var view = new SimulatedView(sql, partitions, grace, random, isPostgres);
@@ -105,32 +106,32 @@ public sealed class ViewOracleTests
                     view.Tasks.RunRandomSteps(random.Next(4));
                     if (index == InputRows / 2)
                     {
-                        AssertEqual(view.AskOnce(), view.Settle(), what);
+                        AssertEqual(view.AskOnce(), view.Settle(), description);
                     }
                 }
 
                 results.Add((sql, view.Settle()));
-                AssertEqual(view.AskOnce(), results[^1].Item2, what);
+                AssertEqual(view.AskOnce(), results[^1].Item2, description);
             }
             catch (Exception e) when (e is not Xunit.Sdk.XunitException)
             {
-                throw new InvalidOperationException(what, e);
+                throw new InvalidOperationException(description, e);
             }
         }
 
         return (inputs, results);
     }
 
-    private static void AssertEqual(List<string> wanted, List<string> actual, string what)
+    private static void AssertEqual(List<string> expected, List<string> actual, string description)
     {
         static string FormatSurplus(List<string> rows, List<string> others) => string.Join(
             "\n",
             rows.Distinct().Where(row => rows.Count(row.Equals) > others.Count(row.Equals)).Take(5)
                 .Select(row => row.Replace("xxxxxxxxxx", "").Replace("yyyyyyyyyy", "")));
-        if (!wanted.SequenceEqual(actual))
+        if (!expected.SequenceEqual(actual))
         {
             Assert.Fail(
-                $"{what}\nThe view lacks:\n{FormatSurplus(wanted, actual)}\nIt has too many of:\n{FormatSurplus(actual, wanted)}");
+                $"{description}\nThe view lacks:\n{FormatSurplus(expected, actual)}\nIt has too many of:\n{FormatSurplus(actual, expected)}");
         }
     }
 

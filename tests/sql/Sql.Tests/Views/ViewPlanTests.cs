@@ -257,6 +257,7 @@ public sealed class ViewPlanTests
     private static SimulatedView Create(string sql, TimeSpan? grace = null) =>
         new(sql, [1, 1, 1], grace, new Random(1));
 
+    /// <summary>Writes six rows per second of event time, alternating between s and r each second.</summary>
     private static void WriteSeconds(SimulatedView view, int first, int end, string text = "a")
     {
         for (var i = first * 6; i < end * 6; i++)

@@ -99,11 +99,11 @@ public sealed class PlainWindows
     /// <summary>A window takes records until stream time reaches its end plus the grace period.</summary>
     private void ComputeTimeWindows(bool isFinal)
     {
-        var now = 0L;
+        var streamTime = 0L;
         var groups = new SortedDictionary<(long Start, string Sensor), List<Reading>>();
         foreach (var reading in Input)
         {
-            now = Math.Max(now, reading.Time);
+            streamTime = Math.Max(streamTime, reading.Time);
             for (var start = 0L; start <= reading.Time; start += _advance)
             {
                 if (start + _size <= reading.Time)
@@ -111,7 +111,7 @@ public sealed class PlainWindows
                     continue;
                 }
 
-                if (start + _size + _grace <= now)
+                if (start + _size + _grace <= streamTime)
                 {
                     Late++;
                     continue;
@@ -139,7 +139,7 @@ public sealed class PlainWindows
 
         if (isFinal)
         {
-            Output.AddRange(groups.Where(group => group.Key.Start + _size + _grace <= now)
+            Output.AddRange(groups.Where(group => group.Key.Start + _size + _grace <= streamTime)
                 .Select(
                     group =>
                         new Reported(
@@ -149,12 +149,12 @@ public sealed class PlainWindows
     }
 
     /// <summary>
-    /// A record joins all sessions of its sensor that are no farther away than the gap, and makes one of them. Sessions
-    /// that are closed take no part, and a record that would begin such a one is late.
+    /// A record merges all open sessions of its sensor that are within the inactivity gap. The record is late if the
+    /// resulting session would already be closed.
     /// </summary>
     private void ComputeSessions(bool isFinal)
     {
-        var now = 0L;
+        var streamTime = 0L;
         var sessions = new List<List<(int Number, Reading Reading)>>();
         Reported CreateResult(List<(int Number, Reading Reading)> session, bool isGone)
         {
@@ -170,9 +170,9 @@ public sealed class PlainWindows
         for (var i = 0; i < Input.Count; i++)
         {
             var reading = Input[i];
-            now = Math.Max(now, reading.Time);
+            streamTime = Math.Max(streamTime, reading.Time);
             bool IsClosed(List<(int Number, Reading Reading)> session) =>
-                session.Max(entry => entry.Reading.Time) + _size + _grace < now;
+                session.Max(entry => entry.Reading.Time) + _size + _grace < streamTime;
             var near = sessions.Where(
                 session => !IsClosed(session) && session[0].Reading.Sensor == reading.Sensor
                     && session.Exists(entry => Math.Abs(entry.Reading.Time - reading.Time) <= _size))
@@ -200,7 +200,7 @@ public sealed class PlainWindows
         {
             Output.AddRange(
                 sessions.Select(session => CreateResult(session, isGone: false))
-                    .Where(reported => reported.End + _size + _grace < now));
+                    .Where(reported => reported.End + _size + _grace < streamTime));
         }
     }
 }

@@ -4,7 +4,7 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Tests.Windows;
 
-/// <summary>A plain loop over the same random records tells what groups with windows have to be.</summary>
+/// <summary>Compares windowed aggregations of random records with the model <see cref="PlainWindows"/>.</summary>
 [Trait("Set", "Full")]
 public sealed class WindowModelTests
 {
@@ -23,7 +23,7 @@ public sealed class WindowModelTests
         for (var seed = 1; seed <= Seeds; seed++)
         {
             var model = new PlainWindows(seed, kind, isFinal);
-            // Every other time, the groups are those of the records' keys.
+            // Even seeds group by the record key, and odd seeds by a value column.
             var group = seed % 2 == 0 ? "id" : "sensor";
             var query = $"{model.Clause}, seed {seed}";
             var reported = Run(

@@ -136,7 +136,7 @@ public sealed partial class MigrationTests : IAsyncLifetime
     private string[] ListMigrationFiles() =>
         [.. Directory.GetFiles(Path.Combine(_folder, "migrations"), "V*").Order(StringComparer.Ordinal)];
 
-    /// <summary>A server whose table of versions is <see cref="_history"/>.</summary>
+    /// <summary>Simulates a SQL server that stores its migration history in <see cref="_history"/>.</summary>
     private Task RespondAsync(HttpContext context, string body)
     {
         string response;

@@ -8,7 +8,7 @@ namespace Milena.Sql.Integration.Tests.ClientApi.Shell;
 /// <summary>A session of the shell with a fake server that has fixed responses.</summary>
 public abstract class ShellTest : IAsyncLifetime
 {
-    /// <summary>With a value that would move the cursor, and turn the direction of the text.</summary>
+    /// <summary>A query result in which one value has an ANSI escape sequence and a right-to-left override.</summary>
     private const string Rows = """
         {"queryId":"q1","columnNames":["ID","WEIGHT_G","COLOUR"],"columnTypes":["STRING","BIGINT","STRING"]}
         ["a",120,"RED"]
@@ -21,7 +21,7 @@ public abstract class ShellTest : IAsyncLifetime
 
     private protected FakeServer Server { get; private set; } = null!;
 
-    /// <summary>What was written since the last time, with line feeds alone.</summary>
+    /// <summary>Returns and clears the captured output, with line endings normalized to LF.</summary>
     private protected string Output => TakeText(_output);
 
     private protected string Errors => TakeText(_errors);

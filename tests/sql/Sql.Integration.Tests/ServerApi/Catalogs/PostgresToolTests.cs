@@ -4,7 +4,8 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 
 /// <summary>
-/// psql, pg_dump, pgcli, Active Record and Sequelize. The nightly tests have current versions of all but Debian's.
+/// Tests psql, pg_dump, pgcli, Active Record and Sequelize. Nightly runs add current versions to the tools that Debian
+/// packages. The <c>isCurrent</c> parameter selects the current PostgreSQL tools instead of Debian's.
 /// </summary>
 [Trait("Set", "Full")]
 [Collection(CatalogInTest.Collection)]

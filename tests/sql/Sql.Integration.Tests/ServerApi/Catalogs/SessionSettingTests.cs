@@ -32,7 +32,7 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
     public Task Intervals_of_seed_1_are_written_and_read_as_in_PostgreSQL(string style)
     {
         var random = new Random(1);
-        int Part(int max)
+        int RandomComponent(int max)
         {
             if (random.Next(3) == 0)
             {
@@ -43,9 +43,9 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
             return isNearZero ? random.Next(-1, 2) : random.Next(-max, max);
         }
 
-        decimal Seconds() => Part(9000) / (random.Next(2) == 0 ? 1m : 1000m);
+        decimal Seconds() => RandomComponent(9000) / (random.Next(2) == 0 ? 1m : 1000m);
         var values = Enumerable.Range(0, TestProfile.IsNightly ? 5000 : 300).Select(_ => FormattableString.Invariant(
-            $"(make_interval(months => {Part(30)}, days => {Part(40)}, mins => {Part(3000)}, secs => {Seconds()}))"));
+            $"(make_interval(months => {RandomComponent(30)}, days => {RandomComponent(40)}, mins => {RandomComponent(3000)}, secs => {Seconds()}))"));
         return AssertSameAsync($"""
             SET IntervalStyle = {style}; SHOW IntervalStyle;
             SELECT v, v::text::interval::text = v::text, ARRAY[v], to_json(v) FROM (VALUES {string.Join(", ", values)}) t (v);
@@ -70,8 +70,10 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
     [SkippableFact]
     public async Task Every_setting_that_a_user_of_PostgreSQL_may_change_takes_its_default()
     {
-        // Version 16 has renamed the first. Clients set the second only where it exists, and then expect views to be
-        // refused. PostgreSQL does not let a query set the third.
+        // Three settings are excluded:
+        // - force_parallel_mode was renamed in version 16.
+        // - restrict_nonsystem_relation_kind: clients set it only if it exists, and then expect views to be refused.
+        // - transaction_deferrable: PostgreSQL does not allow a query to set it.
         var statements = await real.QueryAsync("""
             SELECT format('SELECT %L FROM set_config(%L, %L, false);', name, name, current_setting(name)) FROM pg_settings
             WHERE context = 'user' AND name NOT IN ('force_parallel_mode', 'restrict_nonsystem_relation_kind', 'transaction_deferrable')

@@ -10,13 +10,13 @@ namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 [Collection(CatalogInTest.Collection)]
 public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
 {
-    /// <summary>The names of the functions for system information and administration.</summary>
+    /// <summary>A regex that matches the names of the system information and administration functions.</summary>
     private const string SystemFunctions =
         "^(pg_|has_|txid_|to_reg|current_|inet_(client|server)|acl(default|explode)|makeacl|row_security|mxid_|system_user|format_type|set_config)"
         + "|_description$|^(next|curr|last|set)val$";
 
     /// <summary>
-    /// Functions of types, indexes and PostgreSQL's own setup and tests, which its manual does not offer to users.
+    /// A regex that matches undocumented functions, which support types, indexes and PostgreSQL's own setup and tests.
     /// </summary>
     private const string InternalFunctions =
         "_(in|out|recv|send|old)$|^pg_(lsn|nextoid|stop_making|isolation_test|extension_config_dump)";
@@ -81,6 +81,8 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
         foreach (var call in calls)
         {
             var error = await Record.ExceptionAsync(() => catalog.QueryAsync($"SELECT pg_catalog.{call}"));
+            // XX000 is internal_error and 42883 is undefined_function. The latter is acceptable only if it refers to
+            // the dummy argument '0'.
             if (error is not (null or PostgresException { SqlState: not ("XX000" or "42883") })
                 && !error.Message.Contains("function \"0\"", StringComparison.Ordinal))
             {
@@ -119,7 +121,7 @@ public sealed class SystemCatalogTests(CatalogInTest catalog, RealPostgres real)
             PREPARE p (int) AS SELECT $1; SELECT name, statement, parameter_types, from_sql FROM pg_prepared_statements;
             BEGIN; DECLARE c BINARY NO SCROLL CURSOR WITH HOLD FOR SELECT 1; SELECT name, is_holdable, is_binary, is_scrollable FROM pg_cursors; END;
             """;
-        // Milena's text of a statement ends before its semicolon.
+        // Unlike PostgreSQL, Milena reports a statement's text without the trailing semicolon.
         var expected = (await PostgresInTest.PsqlAsync(real.Port, Script)).Replace(";", "", StringComparison.Ordinal);
         Assert.Equal(expected.Split('\n'), (await PostgresInTest.PsqlAsync(catalog.Server.Port, Script)).Split('\n'));
     }

@@ -5,12 +5,14 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 
 /// <summary>
-/// psql, Npgsql, pgjdbc and SQLAlchemy send their own queries. For other tools, tools.sql has equivalent ones.
+/// Tests the catalog queries of database tools. psql, Npgsql, pgjdbc and SQLAlchemy are run directly. For other tools,
+/// tools.sql contains equivalent queries.
 /// </summary>
 [Trait("Set", "Full")]
 [Collection(CatalogInTest.Collection)]
 public sealed class ToolQueryTests(CatalogInTest catalog)
 {
+    // Blank lines separate the cases. Each has a "-- name" line, a query, and expected rows prefixed with "=> ".
     private static readonly Dictionary<string, string[]> Cases =
         File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "ServerApi", "Catalogs", "tools.sql"))
             .Split("\n\n").Skip(1)

@@ -10,7 +10,7 @@ using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Catalogs;
 
-/// <summary>The schema <c>topics</c>.</summary>
+/// <summary>Tests the SQL schema <c>topics</c>, which exposes each topic as a view with inferred columns.</summary>
 [Trait("Set", "Full")]
 [Collection(CatalogInTest.Collection)]
 public sealed class TopicSchemaTests(CatalogInTest catalog)
@@ -38,8 +38,8 @@ public sealed class TopicSchemaTests(CatalogInTest catalog)
     public async Task A_value_outside_of_the_sample_fails_one_query_and_is_counted_by_the_next()
     {
         await Client.Admin.CreateTopicAsync("prices", partitions: 1);
-        var whole = Enumerable.Repeat("""{"price": 1}""", TopicSampler.Records).ToList();
-        await WriteAsync("prices", 0, [.. whole, """{"price": 0.5}""", .. whole]);
+        var integerPrices = Enumerable.Repeat("""{"price": 1}""", TopicSampler.Records).ToList();
+        await WriteAsync("prices", 0, [.. integerPrices, """{"price": 0.5}""", .. integerPrices]);
         Assert.Equal(["201"], await catalog.QueryAsync("SELECT count(*) FROM topics.prices"));
         var error = await Assert.ThrowsAsync<PostgresException>(
             () => catalog.QueryAsync("SELECT sum(price) FROM topics.prices"));

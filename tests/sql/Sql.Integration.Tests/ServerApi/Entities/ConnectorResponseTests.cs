@@ -9,7 +9,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Entities;
 
-/// <summary>Against an HTTP server that responds as a worker of Kafka Connect does.</summary>
+/// <summary>Tests connector statements against a fake Kafka Connect worker.</summary>
 public sealed class ConnectorResponseTests : IAsyncLifetime
 {
     private readonly Dictionary<string, JsonObject> _connectors = [];
@@ -42,13 +42,13 @@ public sealed class ConnectorResponseTests : IAsyncLifetime
             await _harness.JsonAsync(
                 "CREATE SINK CONNECTOR dw WITH ('connector.class' = 'S3Connector', 'topics' = 'widgets', 'tasks.max' = 2);"));
 
-        const string again = "CREATE SINK CONNECTOR {0}dw WITH ('connector.class' = 'S3Connector')";
+        const string duplicateTemplate = "CREATE SINK CONNECTOR {0}dw WITH ('connector.class' = 'S3Connector')";
         Assert.Equal(
             "Connector DW already exists",
-            (await _harness.QueryAsync<WarningEntity>(again.Replace("{0}", "IF NOT EXISTS ", StringComparison.Ordinal)))
+            (await _harness.QueryAsync<WarningEntity>(duplicateTemplate.Replace("{0}", "IF NOT EXISTS ", StringComparison.Ordinal)))
                 .Message);
         await AssertRejectedAsync(
-            again.Replace("{0}", "", StringComparison.Ordinal), 40900, "Connector DW already exists");
+            duplicateTemplate.Replace("{0}", "", StringComparison.Ordinal), 40900, "Connector DW already exists");
     }
 
     [Fact]

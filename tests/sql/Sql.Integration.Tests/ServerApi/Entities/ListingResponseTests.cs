@@ -139,7 +139,7 @@ public sealed class ListingResponseTests
         var response = harness.EntityAsync("ASSERT TOPIC late TIMEOUT 3600 SECONDS");
         Assert.False(response.IsCompleted);
 
-        // The views in memory never yield, so the statement has set its timer by now.
+        // The in-memory fakes complete synchronously, so the statement has already started its retry timer.
         harness.Memory.Partitions["late"] = 1;
         time.Advance(TimeSpan.FromSeconds(1));
 

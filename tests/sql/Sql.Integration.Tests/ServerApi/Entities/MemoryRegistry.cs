@@ -2,7 +2,7 @@ using Milena.Schemas;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Entities;
 
-/// <summary>Takes all schemas, and numbers them from 1.</summary>
+/// <summary>An in-memory schema registry that accepts every schema and assigns IDs starting at 1.</summary>
 internal sealed class MemoryRegistry : ISchemaRegistry
 {
     private readonly List<RegisteredSchema> _schemas = [];

@@ -29,7 +29,7 @@ internal sealed class StatementHarness
 
     public Session Session { get; } = new([], []);
 
-    /// <summary>Two streams, of which a query fills one, and a table.</summary>
+    /// <summary>Creates a harness with the stream <c>widgets</c>, and a stream and a table derived from it.</summary>
     public static StatementHarness WithWidgets()
     {
         var harness = new StatementHarness();
@@ -49,7 +49,7 @@ internal sealed class StatementHarness
         }
     }
 
-    /// <summary>The response without its warnings, if there are none.</summary>
+    /// <summary>Returns the response as JSON, omitting a trailing empty <c>warnings</c> array.</summary>
     public async Task<string> JsonAsync(string statement)
     {
         var json = JsonSerializer.Serialize<IReadOnlyList<Entity>>(

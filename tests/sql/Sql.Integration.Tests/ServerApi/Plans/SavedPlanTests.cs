@@ -10,12 +10,12 @@ using Milena.Sql.Testing;
 namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 
 /// <summary>
-/// Plans of statements as versions of Milena have saved them. They are in the topics of users, and have to run for
-/// ever.
+/// Tests the statement plans that each Milena version has saved. Users have these plans in their command topics, so all
+/// later versions must run them.
 /// </summary>
 /// <remarks>
-/// A file is never changed. When plans change, a new file is added, whose name has the next number. The second test
-/// writes it, for the statements of the newest one, where the variable <c>MILENA_NEW_PLANS</c> names it.
+/// Never edit a plan file. When the plan format changes, add a file with the next number. To generate it, set
+/// <c>MILENA_NEW_PLANS</c> to its path and run these tests, which plan the statements of the newest file again.
 /// </remarks>
 public sealed class SavedPlanTests
 {
@@ -239,7 +239,10 @@ public sealed class SavedPlanTests
         return (host.Records[^1].Key, host.Records[^1].Value);
     }
 
-    /// <summary>Runs a query that has a value in its state, with the plan that was made for another value.</summary>
+    /// <summary>
+    /// Runs an aggregate of <paramref name="value"/> with the plan saved for <paramref name="planned"/>. This simulates
+    /// an earlier version that parsed the same literal differently.
+    /// </summary>
     private static (JsonObject Plan, string Schema, string Record) Run(string value, string planned, bool isEarlier)
     {
         using var host = CreateHostWithTopics();

@@ -12,10 +12,10 @@ using Milena.Support;
 namespace Milena.Sql.Integration.Tests.ServerApi.Plans;
 
 /// <summary>
-/// Plans of views as versions of Milena have saved them, with the stores and internal topics that their clusters have.
+/// Tests the view plans that each Milena version has saved, including the names of their stores and internal topics.
 /// </summary>
 /// <remarks>
-/// As for <see cref="SavedPlanTests"/>, a file is never changed. <c>MILENA_NEW_VIEW_PLANS</c> names a new one to write.
+/// Never edit a plan file; see <see cref="SavedPlanTests"/>. Set <c>MILENA_NEW_VIEW_PLANS</c> to generate a new one.
 /// </remarks>
 public sealed class SavedViewTests
 {
@@ -57,6 +57,7 @@ public sealed class SavedViewTests
 
         host.Write("sales", null, """{"city":"Oslo","amount":1}"""u8.ToArray(), 1000);
         host.Write("sales", null, """{"city":"Oslo","amount":2}"""u8.ToArray(), 2000);
+        // 32,402,000 ms is 09:00:02, the second record's time of day in Tokyo.
         Assert.Equal(["Oslo", 1.5, 32_402_000], RowsOf("means"));
         Assert.Equal([2], RowsOf("largest"));
         Assert.Equal([1, 1L, 2, 1L], RowsOf("cities"));

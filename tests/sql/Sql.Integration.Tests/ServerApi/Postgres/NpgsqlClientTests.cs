@@ -6,7 +6,11 @@ using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
-/// <summary>Npgsql speaks the extended protocol, with binary values.</summary>
+/// <summary>Tests with Npgsql, which uses the extended query protocol and binary values.</summary>
+/// <remarks>
+/// The expected SQLSTATE codes are 0A000 (not supported), 22012 (division by zero), 25006 (read-only transaction),
+/// 25P02 (failed transaction), 54000 (limit exceeded), 54001 (statement too complex) and 57014 (query canceled).
+/// </remarks>
 [Trait("Set", "Full")]
 [Collection(PostgresInTest.Collection)]
 public sealed class NpgsqlClientTests(PostgresInTest server)
@@ -97,7 +101,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         await using var connection = await server.Source.OpenConnectionAsync();
         var query =
             $"SELECT * FROM generate_series(1, 1) g, LATERAL (WITH q0 AS (SELECT g x){chain} SELECT x FROM q240) l";
-        // Whether they fit depends on the build and on the size of the stack.
+        // Either outcome is valid: whether the subqueries fit on the stack depends on the build and the stack size.
         var error = await Record.ExceptionAsync(() => connection.ExecuteAsync(query));
         Assert.True(error is null or PostgresException { SqlState: "54001" }, error?.ToString());
     }
@@ -195,7 +199,7 @@ public sealed class NpgsqlClientTests(PostgresInTest server)
         await connection.ExecuteAsync("ALTER STREAM growing ADD COLUMN name STRING");
         Assert.Equal("0A000", (await Assert.ThrowsAsync<PostgresException>(command.ExecuteScalarAsync)).SqlState);
 
-        // With prepared statements, Npgsql resets a connection of its pool by single statements.
+        // To keep prepared statements, Npgsql resets a pooled connection with separate statements, not DISCARD ALL.
         await connection.ExecuteAsync("SET TIME ZONE 'Asia/Tokyo'");
         await connection.CloseAsync();
         await connection.OpenAsync();

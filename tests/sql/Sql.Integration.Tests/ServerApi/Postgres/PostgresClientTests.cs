@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
-/// <summary>psql, psycopg and pgjdbc.</summary>
+/// <summary>Tests the PostgreSQL protocol with the real clients psql, psycopg and pgjdbc.</summary>
 [Trait("Set", "Full")]
 [Collection(PostgresInTest.Collection)]
 public sealed class PostgresClientTests(PostgresInTest server)

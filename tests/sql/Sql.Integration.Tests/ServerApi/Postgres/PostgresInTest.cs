@@ -24,7 +24,7 @@ public sealed class PostgresInTest : IAsyncLifetime
     internal SqlInTest Sql { get; private set; } = null!;
 
     /// <summary>Runs a program to its end.</summary>
-    /// <returns>Its output and its errors, in their order.</returns>
+    /// <returns>The program's standard output and standard error, interleaved.</returns>
     public static async Task<string> RunAsync(string input, params string[] command)
     {
         var start = new ProcessStartInfo("/bin/sh", ["-c", "exec \"$@\" 2>&1", "sh", .. command])

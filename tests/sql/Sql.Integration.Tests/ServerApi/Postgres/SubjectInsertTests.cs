@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
-/// <summary>Every way to insert into a stream that took its columns from a subject.</summary>
+/// <summary>Tests each way of inserting into a stream whose columns were inferred from a registry subject.</summary>
 public sealed class SubjectInsertTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]

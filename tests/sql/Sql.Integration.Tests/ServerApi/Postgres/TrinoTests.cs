@@ -30,7 +30,7 @@ public sealed class TrinoTests(BrokerFixture broker) : IClassFixture<BrokerFixtu
                 """[3,"Oslo",null,null]""",
             ],
             await trino.QueryAsync("SELECT * FROM postgresql.public.orders ORDER BY id"));
-        // Trino hands conditions and aggregates to the server.
+        // Trino pushes conditions and aggregates down to the server.
         Assert.Equal(
             ["""["Lima",1,"7.00"]""", """["Oslo",2,"10.50"]"""],
             await trino.QueryAsync(

@@ -9,7 +9,12 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
-/// <summary>What drivers seldom or never do: suspended portals, malformed messages and abrupt disconnects.</summary>
+/// <summary>Tests cases that drivers rarely cause: suspended portals, malformed messages, abrupt disconnects.</summary>
+/// <remarks>
+/// Client messages: P is Parse, B is Bind, E is Execute, S is Sync, and Q is Query.
+/// Server messages: 1 is ParseComplete, 2 is BindComplete, D is DataRow, s is PortalSuspended, C is CommandComplete,
+/// and Z is ReadyForQuery.
+/// </remarks>
 [Trait("Set", "Full")]
 [Collection(PostgresInTest.Collection)]
 public sealed class WireProtocolTests(PostgresInTest server)
@@ -32,18 +37,28 @@ public sealed class WireProtocolTests(PostgresInTest server)
     public async Task Wrong_messages_are_refused_and_one_that_is_too_long_ends_the_connection()
     {
         using var client = await ConnectAsync();
+
+        // Invalid UTF-8.
         client.Out.Begin('Q').Byte(0xFF).Byte(0).End();
         Assert.Equal("22021 Z", await client.ReadResponsesAsync());
+
+        // A truncated Bind message.
         client.Out.Begin('B').Text("").End();
         client.Out.Send('S');
         Assert.Equal("08P01 Z", await client.ReadResponsesAsync());
+
+        // A binary int parameter that has only one byte.
         client.Out.Begin('P').Text("").Text("SELECT $1::int").Int16(0).End();
         client.Out.Begin('B').Text("").Text("").Int16(1).Int16(1).Int16(1).Int32(1).Byte(7).Int16(0).End();
         client.Out.Send('S');
         Assert.Equal("1 22P03 Z", await client.ReadResponsesAsync());
+
+        // A parameter placeholder inside a quoted identifier.
         client.Out.Begin('P').Text("").Text("SELECT id AS `$1` FROM orders EMIT CHANGES").Int16(0).End();
         client.Out.Send('S');
         Assert.Equal("42601 Z", await client.ReadResponsesAsync());
+
+        // A message length just above 16 MiB.
         await client.Stream.WriteAsync(new byte[] { (byte)'Q', 1, 0, 0, 5 });
         Assert.Equal("08P01 end", await client.ReadResponsesAsync());
     }
@@ -93,7 +108,8 @@ public sealed class WireProtocolTests(PostgresInTest server)
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync(IPAddress.Loopback, server.Port);
         var client = new RawClient(new NetworkStream(socket, ownsSocket: true));
-        // Version 3.2, which the server responds with 3.0.
+        // The startup message requests protocol 3.2. The server downgrades to 3.0 (v), then sends AuthenticationOk (R),
+        // BackendKeyData (K) and its parameters (S).
         await client.Stream.WriteAsync("\0\0\0\u0010\0\u0003\0\u0002user\0a\0\0"u8.ToArray());
         Assert.Matches("^v R K (S )+Z$", await client.ReadResponsesAsync());
         return client;

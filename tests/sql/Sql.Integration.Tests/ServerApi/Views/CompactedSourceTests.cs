@@ -8,7 +8,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 
-/// <summary>Views and cached columns, when a node's cleaner removes records behind their back.</summary>
+/// <summary>Verifies that views and cached columns stay correct when log compaction removes records.</summary>
 [Trait("Set", "Full")]
 public sealed class CompactedSourceTests : IAsyncLifetime
 {
@@ -49,6 +49,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
     public async Task A_view_that_was_paused_while_a_tombstone_came_and_went_loses_the_row(
         AclPermission toPurgedOffsets)
     {
+        // The view must recover with and without ClusterAction, the permission needed to query the purged offsets.
         var all = new AclRule(AclResourceType.Cluster, "kafka-cluster", "Service:sql", AclOperation.All);
         (await _client.Admin.CreateAclsAsync(
             [all, all with { Operation = AclOperation.ClusterAction, Permission = toPurgedOffsets }]))
@@ -96,7 +97,7 @@ public sealed class CompactedSourceTests : IAsyncLifetime
         await Wait.WhenAsync(
             _cluster.NextChange, () => _client.Admin.ListGroupOffsetsAsync("lagging"), offsets => offsets.Count > 0);
 
-        // The paused task stops its fetches as soon as a record waits.
+        // The paused task stops fetching once one record is buffered, so it never sees the tombstone for "milk".
         await application.PauseAsync();
         await WriteAsync("first", null);
         await UntilRemovedAsync("first");

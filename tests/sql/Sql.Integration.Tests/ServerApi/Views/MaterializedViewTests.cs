@@ -6,7 +6,7 @@ using Npgsql;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 
-/// <summary>Materialized views, and push queries for the view planner, over both ports.</summary>
+/// <summary>Tests materialized views, and push queries that use the view planner, over HTTP and PostgreSQL.</summary>
 [Trait("Set", "Full")]
 [Collection(PostgresInTest.Collection)]
 public sealed class MaterializedViewTests(PostgresInTest server)
@@ -72,9 +72,9 @@ public sealed class MaterializedViewTests(PostgresInTest server)
             "Use DROP MATERIALIZED VIEW", await RejectAsync("DROP TABLE again_total"), StringComparison.Ordinal);
         await server.Sql.RunAsync("DROP MATERIALIZED VIEW again_total; DROP STREAM again;");
         await server.CreateAsync("again_other", "n INT");
-        var onRecords =
+        var createOnNonEmptyTopic =
             "CREATE MATERIALIZED VIEW again_total WITH (kafka_topic = 'again') AS SELECT sum(n) FROM again_other";
-        Assert.Contains("already has records", await RejectAsync(onRecords), StringComparison.Ordinal);
+        Assert.Contains("already has records", await RejectAsync(createOnNonEmptyTopic), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -7,7 +7,7 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Integration.Tests.ServerApi.Views;
 
 /// <summary>
-/// A view needs Read on all that its query reads, at any depth, and the rights to create and write its topic.
+/// Creating a view requires Read on every source, including those of subqueries, and Create and Write on its topic.
 /// </summary>
 public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
@@ -22,7 +22,7 @@ public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture
             """);
         var node = await sql.NodeAsync();
         var bob = new UserPermissions(new HttpCaller(Principal.User("bob"), "127.0.0.1", new OwnTopics()));
-        var none = new Dictionary<string, string>();
+        var noSettings = new Dictionary<string, string>();
 
         foreach (var query in new[]
         {
@@ -35,7 +35,7 @@ public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture
             await AssertDeniedAsync("Read", () => SubmitAsync($"CREATE TABLE v WITH (KAFKA_TOPIC='bob_v') AS {query}"));
             await AssertDeniedAsync(
                 "Read",
-                () => node.QueryAsync((Select)node.Engine.Parse($"{query} EMIT CHANGES")[0], none, bob, default));
+                () => node.QueryAsync((Select)node.Engine.Parse($"{query} EMIT CHANGES")[0], noSettings, bob, default));
         }
 
         await AssertDeniedAsync("Write", () => SubmitAsync("CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM mine"));
@@ -48,7 +48,7 @@ public sealed class ViewAuthorizationTests(BrokerFixture broker) : IClassFixture
         Assert.Equal("", description.StatementText + description.ExecutionPlan + description.Topology);
         Assert.Equal("", bob.FilterVisible(node.Engine.Catalog).Find("SHARED").View!.Text);
 
-        Task SubmitAsync(string statement) => node.SubmitAsync(node.Engine.Parse(statement)[0], none, bob, default);
+        Task SubmitAsync(string statement) => node.SubmitAsync(node.Engine.Parse(statement)[0], noSettings, bob, default);
     }
 
     private static async Task AssertDeniedAsync(string operation, Func<Task> run) =>

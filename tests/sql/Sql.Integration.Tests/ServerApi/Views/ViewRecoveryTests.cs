@@ -31,7 +31,7 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
                 Assert.EndsWith("CREATE MATERIALIZED VIEW", created, StringComparison.Ordinal);
             }
 
-            // psql keeps the rows of COPY in a buffer unless that is turned off.
+            // stdbuf makes psql line-buffered. Otherwise psql would hold back the rows of COPY.
             using var psql = new RunningProgram(
                 "stdbuf", "-oL", "psql", "-X", "-c", "COPY (SELECT * FROM best EMIT CHANGES) TO STDOUT",
                 $"postgresql://postgres@127.0.0.1:{port}");
