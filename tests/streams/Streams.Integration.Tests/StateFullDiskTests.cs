@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>An application whose state has no space on its disk, which is a small one of its own.</summary>
+/// <summary>Tests an application whose state fills its disk, which is a small private tmpfs.</summary>
 [Trait("Set", "Full")]
 public sealed class StateFullDiskTests
 {
@@ -30,7 +30,7 @@ public sealed class StateFullDiskTests
         var value = new byte[750];
         for (var i = 0; i < Keys; i++)
         {
-            // RocksDB compresses what can be.
+            // Use random values, so that RocksDB cannot compress them.
             random.NextBytes(value);
             await broker.Client.PostAsync("load-table", $"key-{i}", Convert.ToBase64String(value), deadline);
         }

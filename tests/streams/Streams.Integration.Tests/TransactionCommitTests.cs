@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>When an application that counts each record once commits, and what it has written by then.</summary>
+/// <summary>Tests when an exactly-once application commits, and what it has written by then.</summary>
 public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
 {
     private const int Records = 20;
@@ -22,7 +22,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         var deadline = Wait.Token();
         await CreateTopicsAsync();
         await SendAsync(deadline);
-        using var seen = new ManualResetEventSlim();
+        using var firstResultRead = new ManualResetEventSlim();
         var time = new RunningClock();
         var processed = 0;
         var builder = new StreamsBuilder();
@@ -33,7 +33,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
                 processed++;
                 if (processed == Records)
                 {
-                    seen.Wait(deadline);
+                    firstResultRead.Wait(deadline);
                 }
 
                 return (long)word.Length;
@@ -42,13 +42,13 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         await using var app = builder.Start(
             Client, Name("app"), new StreamsOptions { ExactlyOnce = true, Time = time });
         await ReadAsync(1, deadline);
-        seen.Set();
+        firstResultRead.Set();
         await ReadAsync(Records, deadline);
     }
 
     /// <remarks>
-    /// From the group's consent on, others may get the task while its transaction is still committed. They fetch its
-    /// state as far as it is written.
+    /// After TxnOffsetCommit, the task can move to another instance while the transaction is still committing. That
+    /// instance restores only the state that has been written by then.
     /// </remarks>
     [Fact]
     public async Task All_state_is_written_before_the_group_is_asked_for_its_consent()
@@ -70,7 +70,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
         Assert.Equal(0, late.Count);
     }
 
-    /// <remarks>Nothing had come by then, so that there was no record whose position could be committed.</remarks>
+    /// <remarks>The first run processes no record, but must still commit its start position.</remarks>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -124,7 +124,7 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
     }
 
     /// <summary>
-    /// Counts records that are written between the group's consent to a transaction and the end of that.
+    /// Counts the Produce requests sent between TxnOffsetCommit and EndTxn.
     /// </summary>
     private sealed class LateWrites
     {

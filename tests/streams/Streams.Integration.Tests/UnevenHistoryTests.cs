@@ -7,9 +7,9 @@ using Milena.Support;
 namespace Milena.Streams.Integration.Tests;
 
 /// <summary>
-/// A history in four partitions: one with many records, one with few over the same time, which is read much faster, one
-/// that ends early, and an empty one. The results are compared with those of the same records in the order of their
-/// times.
+/// Replays historical records from four skewed partitions: a dense one, a sparse one that covers the same time range
+/// and is read much faster, one that ends early, and an empty one. The results must equal those of processing the same
+/// records in timestamp order.
 /// </summary>
 [Trait("Set", "Full")]
 public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<BrokerFixture>
@@ -75,19 +75,19 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
         var halfway = Begin + (Many / 2 * Step);
         var lastHour = Begin.AddHours(24);
         var builder = new StreamsBuilder();
-        var standsStill = true;
+        var isDensePartitionBlocked = true;
         var events = builder.Stream<string, string>(_id)
             .ProcessValues(() => new WithTime())
             .MapValuesAsync(async (key, value, closing) =>
             {
-                await Task.Delay(standsStill && key == "many" && value.Time >= halfway ? Timeout.Infinite : 0, closing);
+                await Task.Delay(isDensePartitionBlocked && key == "many" && value.Time >= halfway ? Timeout.Infinite : 0, closing);
                 return value.Colour;
             });
         Text(ByColour(events).WindowedBy(Hours, EmitStrategy.OnWindowClose).Count("hours")).To($"{_id}-out");
         var expected = ComputeLiveResults("hours", CreateHistory());
         await using (var first = builder.Start(Client, _id, new StreamsOptions { Time = new RunningClock(speed: 10) }))
         {
-            // The windows before the slow partition close, and those up to the end of the fast one are open.
+            // Only windows before the blocked partition's time close. Later windows of the fast partition stay open.
             await AssertResultsAsync(
                 [
                     .. expected.Where(
@@ -97,7 +97,7 @@ public sealed class UnevenHistoryTests(BrokerFixture milena) : IClassFixture<Bro
                 () => first.WindowStore<string, long>("hours").FetchAll(lastHour, lastHour).Count() >= Colours.Length);
         }
 
-        standsStill = false;
+        isDensePartitionBlocked = false;
         await using var app = builder.Start(Client, _id);
         await AssertResultsAsync(expected);
     }

@@ -4,7 +4,7 @@ using Milena.Testing;
 
 namespace Milena.Streams.Integration.Tests;
 
-/// <summary>Applications that are there before their cluster.</summary>
+/// <summary>Tests an application that starts while its cluster is down.</summary>
 public sealed class UnreachableClusterTests
 {
     [Fact]
@@ -24,8 +24,7 @@ public sealed class UnreachableClusterTests
         await using var client = MilenaClient.Connect(
             milena.BootstrapServers, new ClientOptions { Time = milena.Clock, Logs = logs });
         await using var app = builder.Start(client, "early", new StreamsOptions { Logs = logs });
-        // Its first call has begun, and is over when the clock says so. A short timeout would also end the calls after
-        // the restart.
+        // Time out the first call by advancing the clock. A short real timeout could also fail calls after the restart.
         await logs.WhenLoggedAsync("No broker responds");
         milena.Clock.Advance(new ClientOptions().CallTimeout);
         await logs.WhenLoggedAsync("cannot begin yet");

@@ -2,7 +2,7 @@ using Milena.Streams.Disk;
 
 namespace Milena.Streams.Tests;
 
-/// <summary>Queries beside a writer whose entries move between pooled arrays and the disk.</summary>
+/// <summary>Reads a map concurrently with a writer whose entries move between pooled arrays and the disk.</summary>
 [Trait("Set", "Full")]
 public sealed class ConcurrentMapTests : IDisposable
 {

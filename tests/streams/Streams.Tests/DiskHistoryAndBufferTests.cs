@@ -3,7 +3,7 @@ using Milena.Streams.Disk;
 
 namespace Milena.Streams.Tests;
 
-/// <summary>Histories and suppressed changes that outgrow the memory, beside those that stay in it.</summary>
+/// <summary>Compares versioned stores and suppression buffers that spill to disk with in-memory ones.</summary>
 public sealed class DiskHistoryAndBufferTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
@@ -23,9 +23,9 @@ public sealed class DiskHistoryAndBufferTests : IDisposable
             var fromMs = now - _random.Next(600);
             var entry = _random.Next(5) == 0 ? null : Encoding.UTF8.GetBytes($"{now}");
             Assert.Equal(expected.Put(key, entry, fromMs), actual.Put(key, entry, fromMs));
-            var asked = Key(200);
+            var queriedKey = Key(200);
             var atMs = now - _random.Next(600);
-            Assert.Equal(expected.Find(asked, atMs), actual.Find(asked, atMs));
+            Assert.Equal(expected.Find(queriedKey, atMs), actual.Find(queriedKey, atMs));
             if (now == 4000)
             {
                 Reopen(actual.Save, actual.Clear, actual.Load);

@@ -2,7 +2,7 @@ using Milena.Streams.Disk;
 
 namespace Milena.Streams.Tests;
 
-/// <summary>A map that has to write to the disk, beside a dictionary.</summary>
+/// <summary>Tests maps that spill to disk, using a dictionary as the reference.</summary>
 [Trait("Set", "Full")]
 public sealed class DiskStateTests
 {
@@ -92,7 +92,7 @@ public sealed class DiskStateTests
             Assert.InRange(file.Length, 1, 20);
             if (hasEntries)
             {
-                // Earlier releases saved the entries that were in memory behind the name of the files.
+                // Simulate earlier releases, which saved the in-memory entries after the name of the disk files.
                 file.Position--;
                 Array.ForEach(
                     ["key-0001"u8.ToArray(), "new"u8.ToArray(), "key-0002"u8.ToArray(), null, null], writer.WriteBytes);
@@ -235,21 +235,21 @@ public sealed class DiskStateTests
         var open = new RocksDisk(folder).Open("counts");
         open.Write([entry]);
         var path = Directory.GetDirectories(folder).Single();
-        // As a killed process leaves it: with its files, and a lock that no process holds.
-        var left = Directory.CreateDirectory(Path.Combine(folder, $"counts-1-{Guid.NewGuid():N}")).FullName;
+        // Simulate the folder of a killed process: it has database files, but no process holds its lock.
+        var abandonedFolder = Directory.CreateDirectory(Path.Combine(folder, $"counts-1-{Guid.NewGuid():N}")).FullName;
         foreach (var file in Directory.GetFiles(path))
         {
-            File.Copy(file, Path.Combine(left, Path.GetFileName(file)));
+            File.Copy(file, Path.Combine(abandonedFolder, Path.GetFileName(file)));
         }
 
-        File.WriteAllBytes(Path.Combine(left, "sorted-1"), [1]);
-        var other = Directory.CreateDirectory(Path.Combine(folder, "photos")).FullName;
+        File.WriteAllBytes(Path.Combine(abandonedFolder, "sorted-1"), [1]);
+        var unrelatedFolder = Directory.CreateDirectory(Path.Combine(folder, "photos")).FullName;
         using (var next = new RocksDisk(folder).Open("counts"))
         {
             Assert.Null(next.Get(entry.Key));
         }
 
-        Assert.Equal([other, path], Directory.GetDirectories(folder).Order().OrderBy(directory => directory != other));
+        Assert.Equal([unrelatedFolder, path], Directory.GetDirectories(folder).Order().OrderBy(directory => directory != unrelatedFolder));
         Assert.Equal(entry.Value, open.Get(entry.Key));
         open.Dispose();
         Directory.Delete(folder, recursive: true);
@@ -262,20 +262,20 @@ public sealed class DiskStateTests
     {
         var folder = Directory.CreateTempSubdirectory("milena-disk-").FullName;
         var disk = new RocksDisk(folder);
-        var kept = Path.Combine(folder, "kept");
+        var savedFolder = Path.Combine(folder, "kept");
         using (var written = disk.Open("counts"))
         {
             written.Write(
                 Enumerable.Range(0, 2000)
                     .Select(_ => KeyValuePair.Create(Guid.NewGuid().ToByteArray(), (byte[]?)new byte[20])));
-            written.Keep(kept);
+            written.Keep(savedFolder);
         }
 
-        var table = Directory.GetFiles(kept, "*.sst").Single();
+        var table = Directory.GetFiles(savedFolder, "*.sst").Single();
         var bytes = File.ReadAllBytes(table);
         bytes[bytes.Length / 2] ^= 0xFF;
         File.WriteAllBytes(table, bytes);
-        using (var map = GuardedDisk.Open(disk, "counts", kept))
+        using (var map = GuardedDisk.Open(disk, "counts", savedFolder))
         {
             var error = Assert.Throws<StreamsException>(
                 () => (isBack ? map.ScanBack(null, null) : map.Scan(null, null)).Count());

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Streams.Tests;
 
-/// <summary>The packed table and what is built on it, beside dictionaries.</summary>
+/// <summary>Tests the packed table and the types built on it, using dictionaries as the reference.</summary>
 public sealed class PackedEntriesTests
 {
     [Theory]

@@ -26,10 +26,9 @@ public static class ClusterRequests
             askedAt, new() { Name = topic, NumPartitions = partitions, ReplicationFactor = replicationFactor });
 
     /// <summary>
-    /// Makes a topic, and waits until its leaders take requests: they hear of it a moment after the controller has made
-    /// it.
+    /// Creates a topic and waits until its leaders accept requests, which is shortly after the controller creates it.
     /// </summary>
-    /// <returns>Why it was refused, or that it was not.</returns>
+    /// <returns>The result for the topic, including any error.</returns>
     public static CreateTopicsResponse.CreatableTopicResult CreateTopic(
         this InProcessCluster cluster, int askedAt, CreateTopicsRequest.CreatableTopic topic)
     {

@@ -12,8 +12,8 @@ using Milena.Storage;
 namespace Milena.Support.Nodes;
 
 /// <summary>
-/// Whole nodes of one cluster in the test's own process, on loopback and free ports, each with a folder of its own that
-/// goes with the cluster.
+/// Runs a cluster in the test process, on free loopback ports. Each node has its own data folder, which is deleted when
+/// the cluster is disposed.
 /// </summary>
 /// <example>
 /// Three nodes that take clients, and a topic on all of them:
@@ -56,7 +56,7 @@ public sealed class InProcessCluster : IAsyncDisposable
         Join = string.Join(',', initialVoters.Select(id => $"127.0.0.1:{ClusterPortOf(id)}"));
 
     /// <summary>
-    /// What the nodes have above their brokers. Each port is off until an argument gives it an address.
+    /// The modules that each node runs besides its broker. A port is disabled unless an argument gives it an address.
     /// </summary>
     public IReadOnlyList<NodeModule> Modules { get; init; } = [];
 
@@ -71,8 +71,7 @@ public sealed class InProcessCluster : IAsyncDisposable
     public MilenaNode this[int id] => _nodes[id];
 
     /// <summary>
-    /// Starts a cluster of so many nodes, with ids from 1 on. All of them take clients, and know each other, when it is
-    /// returned.
+    /// Starts a cluster with node ids from 1, and waits until all nodes accept clients and know each other.
     /// </summary>
     /// <param name="arguments">
     /// Further arguments of <c>milena start</c> for each node, such as <c>--set</c> and <c>min.insync.replicas=2</c>.
@@ -220,7 +219,7 @@ public sealed class InProcessCluster : IAsyncDisposable
         throw new InvalidOperationException($"Node {id} has found a controller.");
     }
 
-    /// <summary>Stops a node in order, if it runs. Its folder stays.</summary>
+    /// <summary>Stops a node gracefully if it is running, and keeps its data.</summary>
     public async Task StopAsync(int id)
     {
         if (_nodes.TryRemove(id, out var node))
@@ -251,7 +250,7 @@ public sealed class InProcessCluster : IAsyncDisposable
             .InTime($"all nodes apply metadata {newest}");
     }
 
-    /// <summary>Has a node that is stopped start as after a kill: its logs are not known to be whole.</summary>
+    /// <summary>Deletes a stopped node's clean shutdown marker, so that it next starts as after a crash.</summary>
     public void ForgetCleanStop(int id) => File.Delete(Path.Combine(FolderOf(id), LogDirectory.CleanShutdownFile));
 
     /// <summary>The path of a node's data.</summary>
@@ -261,8 +260,8 @@ public sealed class InProcessCluster : IAsyncDisposable
     public bool HasFolder(int id, string name) => Directory.Exists(Path.Combine(FolderOf(id), name));
 
     /// <summary>
-    /// Makes one request to a node, on a connection of its own. Asks again, as clients do, while there is no
-    /// controller: any pause of the machine may cost one its place.
+    /// Sends a request on a new connection. Retries while there is no controller, because any stall of the machine can
+    /// cause an election.
     /// </summary>
     public TResponse Ask<TResponse>(int id, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage
@@ -282,7 +281,7 @@ public sealed class InProcessCluster : IAsyncDisposable
     internal TResponse RequestOnce<TResponse>(int id, ApiKey key, short version, IRequestMessage request)
         where TResponse : class, IResponseMessage
     {
-        // Also while a test that goes on with the others stops it.
+        // The test may stop the node concurrently.
         var node = Find(id) ?? throw new IOException($"Node {id} does not run.");
         using var client = new WireClient("127.0.0.1", node.Bound[0].Port);
         return (TResponse?)client.Ask(key, version, request)

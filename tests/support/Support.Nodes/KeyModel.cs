@@ -154,12 +154,12 @@ public sealed class KeyModel(string topic, int seed, bool isConditionalOnly = fa
     {
         var wanted = expected.ToList();
         var found = actual.ToList();
-        var equal = wanted.Zip(found).TakeWhile(pair => Equals(pair.First, pair.Second)).Count();
-        if (equal < Math.Max(wanted.Count, found.Count))
+        var matchingCount = wanted.Zip(found).TakeWhile(pair => Equals(pair.First, pair.Second)).Count();
+        if (matchingCount < Math.Max(wanted.Count, found.Count))
         {
             throw new InvalidDataException(
-                $"In {topic} (seed {seed}), {what}: item {equal} is [{found.ElementAtOrDefault(equal)}] of {found.Count}, "
-                    + $"and should be [{wanted.ElementAtOrDefault(equal)}] of {wanted.Count}.");
+                $"In {topic} (seed {seed}), {what}: item {matchingCount} is [{found.ElementAtOrDefault(matchingCount)}] of {found.Count}, "
+                    + $"and should be [{wanted.ElementAtOrDefault(matchingCount)}] of {wanted.Count}.");
         }
     }
 

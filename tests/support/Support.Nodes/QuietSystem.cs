@@ -11,7 +11,7 @@ namespace Milena.Support.Nodes;
 public static class QuietSystem
 {
     /// <summary>
-    /// For the tests of Akka's own kit, whose actors it would else expect within five seconds of a busy machine.
+    /// Settings for Akka TestKit, whose five-second timeout is too short on a busy machine.
     /// </summary>
     public const string LongTimeouts =
         "akka { loglevel = off, test { startup-timeout = 2m, default-timeout = 2m, single-expect-default = 2m } }";

@@ -2,7 +2,7 @@ using Milena.Platform;
 
 namespace Milena.Support;
 
-/// <summary>Shortages, as the runtime throws them.</summary>
+/// <summary>Creates the exceptions that the runtime throws when a disk resource is unavailable.</summary>
 public static class DiskErrors
 {
     public static IOException NoSpace() => new("No space left on device.", hresult: 28);

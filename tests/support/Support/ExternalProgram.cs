@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Milena.Support;
 
-/// <summary>What a program has left when it ended.</summary>
+/// <summary>The exit code and output of a finished process.</summary>
 public sealed record ProgramResult(string Command, int ExitCode, string Output, string Error)
 {
     /// <summary>Its standard output, followed by its standard error.</summary>

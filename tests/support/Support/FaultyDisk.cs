@@ -36,8 +36,8 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
     public OpenFiles OpenFiles { get; set; } = new(max: 1_000);
 
     /// <summary>
-    /// A crash may take back the last names that were given to files since a folder was last synced, as file systems
-    /// with a journal do: never one without those after it.
+    /// Whether a crash can undo file creations, renames and deletions since the last folder sync. As in a journaling
+    /// file system, they are undone from the newest backwards.
     /// </summary>
     public bool ForgetsNames { get; set; }
 
@@ -60,7 +60,7 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
         }
     };
 
-    /// <summary>Called for each stretch of a file that is to leave the memory: path, position, length.</summary>
+    /// <summary>Called with the path, position and length of each range that is evicted from memory.</summary>
     public Action<string, long, long>? Evicted { get; set; }
 
     /// <summary>Bytes that all files may hold together. A write beyond it stores what fits, then fails.</summary>

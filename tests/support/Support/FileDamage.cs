@@ -21,7 +21,7 @@ public static class FileDamage
             return $"deleted {path}";
         }
 
-        // The first bytes of a batch are outside its CRC, and so deserve more than their share.
+        // The CRC does not cover the first bytes of a batch, so damage them more often.
         var at = kind == FlipHeaderBit ? random.Next(Math.Min(17, bytes.Length)) : random.Next(bytes.Length);
         using var file = disk.Open(path, Storage.FileOpenMode.Existing);
         string action;

@@ -32,8 +32,8 @@ public static class FreePorts
     private static int _repeated;
 
     /// <summary>
-    /// As <see cref="InARow"/>. Never one that the system gives out by itself: between the choice and the listener,
-    /// another program's connection would take it.
+    /// Returns a free port outside the ephemeral range, so that another program's outgoing connection cannot take it
+    /// before the caller listens on it.
     /// </summary>
     /// <remarks>
     /// The port above it stays free too, for the quorum of a node that gets this one as its cluster's.

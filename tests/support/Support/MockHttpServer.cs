@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 namespace Milena.Support;
 
 /// <summary>
-/// The one HTTP server that stands in for other people's: Kestrel on a free port of the loopback address.
+/// A mock for external HTTP services. Runs Kestrel on a free loopback port.
 /// </summary>
 public sealed class MockHttpServer : IAsyncDisposable
 {

@@ -22,7 +22,7 @@ public sealed class NodeProcess : IDisposable
         // default 5 s.
         ["KSQL_KSQL_SERVER_COMMAND_RESPONSE_TIMEOUT_MS"] = "60000",
         ["KSQL_KSQL_CONNECT_REQUEST_TIMEOUT_MS"] = "60000",
-        // How full the disk of the machine is, or one that a test fills, says nothing of what is tested.
+        // Disable the disk reserve, so that tests do not depend on free disk space.
         ["MILENA_DISK_RESERVE_BYTES"] = "0",
         // Nodes of tests and campaigns check their invariants; those of benchmarks do not.
         [Invariant.Variable] = Invariant.Enabled ? "1" : "0",
@@ -55,7 +55,7 @@ public sealed class NodeProcess : IDisposable
     /// </summary>
     public IReadOnlyList<string> Launcher { get; init; } = [];
 
-    /// <summary>The program that is started next; another build's takes the place of this one's.</summary>
+    /// <summary>The executable for the next start. Set it to run a different build.</summary>
     public string Executable { get; set; } = Program;
 
     /// <summary>Where it is started; where the tests run by default.</summary>
@@ -64,7 +64,7 @@ public sealed class NodeProcess : IDisposable
     /// <summary>How long its start and its end may take; the tests' timeout by default.</summary>
     public TimeSpan Timeout { get; init; } = Wait.Timeout;
 
-    /// <summary>Takes each line that it prints of what happens, as it prints it.</summary>
+    /// <summary>Called for each log line as it is printed.</summary>
     public Action<string>? OnLine { get; init; }
 
     /// <summary>
@@ -154,8 +154,8 @@ public sealed class NodeProcess : IDisposable
     }
 
     /// <summary>
-    /// Has a node that is started so serve Kafka clients alone, unless its arguments name further addresses: nodes of
-    /// several tests would fight over the default ones.
+    /// Disables the node's default HTTP listeners, whose ports would conflict between tests. Arguments can still enable
+    /// them.
     /// </summary>
     public static ProcessStartInfo WithoutHttp(ProcessStartInfo start)
     {
@@ -187,7 +187,7 @@ public sealed class NodeProcess : IDisposable
     /// <summary>The system's id of the process that runs, or ran last.</summary>
     public int ProcessId => _program!.Id;
 
-    /// <summary>What it has in memory at the moment, shared pages among it.</summary>
+    /// <summary>The current working set, including shared pages.</summary>
     public long MemoryBytes
     {
         get
@@ -221,7 +221,7 @@ public sealed class NodeProcess : IDisposable
 
     private string[] BuildStartCommand(string[] more)
     {
-        // The short form for one plain listener would win over several.
+        // --listen would override the listeners setting.
         string[] listen = Array.Exists(more, argument => argument.StartsWith("listeners=", StringComparison.Ordinal))
             ? []
             : ["--listen", Address];

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Support;
 
-/// <summary>The C# of a guide in <c>docs</c>. It stands in the tests as well, which compile and run it.</summary>
+/// <summary>Checks that the C# examples of a guide in <c>docs</c> also appear in a test, which runs them.</summary>
 public static partial class PageExamples
 {
     /// <summary>The examples of a page that differ from the code of the calling file, but for indentation.</summary>

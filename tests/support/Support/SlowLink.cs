@@ -78,10 +78,10 @@ public sealed class SlowLink : IAsyncDisposable
         {
             client.NoDelay = true;
             await broker.ConnectAsync(IPAddress.Loopback, _brokerPort, closing.Token);
-            var near = client.GetStream();
-            var far = broker.GetStream();
+            var clientStream = client.GetStream();
+            var brokerStream = broker.GetStream();
             Task[] directions =
-                [ReadRequestsAsync(near), WriteRequestsAsync(far), far.CopyToAsync(near, closing.Token)];
+                [ReadRequestsAsync(clientStream), WriteRequestsAsync(brokerStream), brokerStream.CopyToAsync(clientStream, closing.Token)];
             await Task.WhenAll(directions.Select(RunUntilClosedAsync));
         }
 

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Milena.Support;
 
-/// <summary>An authority of a test's own, and certificates from it, in files that are gone with it.</summary>
+/// <summary>A certificate authority for one test. Disposing it deletes its files.</summary>
 public sealed class TestCertificates : IDisposable
 {
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";

@@ -3,8 +3,7 @@ using System.Globalization;
 namespace Milena.Support;
 
 /// <summary>
-/// PROFILE is unset for the quick tests, <c>full</c> for all, or <c>nightly</c> for more seeds than one waits for by
-/// day.
+/// Reads PROFILE: unset for the quick tests, <c>full</c> for all tests, or <c>nightly</c> for additional seeds.
 /// </summary>
 public static class TestProfile
 {

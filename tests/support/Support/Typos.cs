@@ -1,6 +1,6 @@
 namespace Milena.Support;
 
-/// <summary>The slips of a hand on a keyboard.</summary>
+/// <summary>Generates typing mistakes.</summary>
 public static class Typos
 {
     /// <summary>

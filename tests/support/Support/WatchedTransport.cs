@@ -3,7 +3,7 @@ using Milena.Wire;
 
 namespace Milena.Support;
 
-/// <summary>Connections of a client over TCP on which a test listens.</summary>
+/// <summary>A TCP transport that lets a test observe requests and delay responses.</summary>
 public sealed class WatchedTransport : ITransport
 {
     private readonly TcpTransport _transport = new();

@@ -5,7 +5,7 @@ using Milena.Wire;
 
 namespace Milena.Support;
 
-/// <summary>Speaks the protocol a request at a time, in any version. One connection.</summary>
+/// <summary>A synchronous Kafka protocol client with one connection, for any API version.</summary>
 public sealed class WireClient : IDisposable
 {
     private const string DefaultClientId = "wire-client";

@@ -19,7 +19,7 @@ internal static partial class JoinTopologies
                     .To("out")),
     };
 
-    /// <summary>Counts keys, and tells all counts again and again.</summary>
+    /// <summary>Counts records by key, and periodically emits all counts as negative numbers.</summary>
     private sealed class Counter(int interval) : Processor<string, string, string, long>
     {
         private IKeyValueStore<string, long> _counts = null!;

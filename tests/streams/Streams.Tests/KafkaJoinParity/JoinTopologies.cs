@@ -108,7 +108,7 @@ internal static partial class JoinTopologies
         return all;
     }
 
-    /// <summary>Every tenth value names no other key, and k4 is never there.</summary>
+    /// <summary>Extracts a foreign key. The value 9 has none, and the key k4 never exists in the other table.</summary>
     private static string? Foreign(string value) => value == "9" ? null : "k" + Number(value) % 5;
 
     private static string? Foreign(string key, string value) => Number(value) > 5 ? key : Foreign(value);

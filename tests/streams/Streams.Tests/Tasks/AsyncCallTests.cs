@@ -7,7 +7,7 @@ namespace Milena.Streams.Tests.Tasks;
 
 public sealed class AsyncCallTests
 {
-    /// <summary>Calls that have begun, in their order, and how to end them.</summary>
+    /// <summary>The started calls in order, each with the source that completes it.</summary>
     private readonly BlockingCollection<(string Value, TaskCompletionSource<string> End)> _begun = [];
 
     [Fact]

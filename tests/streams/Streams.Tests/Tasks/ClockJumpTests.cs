@@ -2,7 +2,7 @@ using Milena.Streams.Testing;
 
 namespace Milena.Streams.Tests.Tasks;
 
-/// <summary>The clock of the machine, and those of the devices that send records.</summary>
+/// <summary>Tests jumps in the wall clock and in record timestamps.</summary>
 public sealed class ClockJumpTests
 {
     private static readonly DateTimeOffset Start = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);

@@ -132,10 +132,10 @@ public sealed class ForeignKeyJoinTests
                 return;
             }
 
-            var way = (topic, partition ?? (key is null ? 0 : key[^1] % 2), sender);
-            if (!_inFlight.TryGetValue(way, out var queue))
+            var route = (topic, partition ?? (key is null ? 0 : key[^1] % 2), sender);
+            if (!_inFlight.TryGetValue(route, out var queue))
             {
-                _inFlight[way] = queue = new Queue<(byte[]?, byte[]?)>();
+                _inFlight[route] = queue = new Queue<(byte[]?, byte[]?)>();
             }
 
             queue.Enqueue((key, value));
@@ -145,13 +145,13 @@ public sealed class ForeignKeyJoinTests
         /// <returns>False when none is on its way.</returns>
         public bool Deliver()
         {
-            var ways = _inFlight.Where(way => way.Value.Count > 0).ToList();
-            if (ways.Count == 0)
+            var pendingRoutes = _inFlight.Where(way => way.Value.Count > 0).ToList();
+            if (pendingRoutes.Count == 0)
             {
                 return false;
             }
 
-            var ((topic, partition, _), queue) = ways[_random.Next(ways.Count)];
+            var ((topic, partition, _), queue) = pendingRoutes[_random.Next(pendingRoutes.Count)];
             var (key, value) = queue.Dequeue();
             var task = _tasks.Single(task => task.Id.Partition == partition && task.Reads(topic));
             task.AddPartition(new TopicPartition(topic, partition));

@@ -5,7 +5,7 @@ namespace Milena.Streams.Tests.Tasks;
 public sealed class JoinStoreTests
 {
     /// <summary>
-    /// A task that is restored from its changelogs makes of the rest what the first task would have made.
+    /// A task restored from its changelogs must produce the same results as an uninterrupted task.
     /// </summary>
     [Theory]
     [InlineData("stream-stream-join")]

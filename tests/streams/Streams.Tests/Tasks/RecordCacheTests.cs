@@ -4,8 +4,8 @@ namespace Milena.Streams.Tests.Tasks;
 public sealed class RecordCacheTests
 {
     /// <summary>
-    /// After a crash, a store that knows of a change already tells nothing of it, and the sum of its group would stay
-    /// wrong.
+    /// After a crash, a store that already contains a change does not emit it again, so the downstream aggregate would
+    /// stay wrong.
     /// </summary>
     [Fact]
     public void The_topic_of_a_store_hears_of_a_change_after_all_others()

@@ -1,6 +1,6 @@
 namespace Milena.Streams.Tests.Tasks;
 
-/// <summary>A stream's join with itself, with one store beside two.</summary>
+/// <summary>Compares a self-join that uses one store with one that uses two.</summary>
 public sealed class SelfJoinTests
 {
     private static readonly JoinWindows Windows = JoinWindows.Of(

@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Streams.Tests.Tasks;
 
-/// <summary>Which instances keep copies of the state of tasks, and which tasks go to them.</summary>
+/// <summary>Tests standby placement, and the assignment of tasks to instances that have a standby.</summary>
 public sealed class StandbyAssignmentTests
 {
     [Fact]

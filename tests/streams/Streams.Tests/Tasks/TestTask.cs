@@ -13,7 +13,7 @@ internal sealed class TestTask : IOutput, IDisposable
     private readonly Dictionary<string, long> _offsets = [];
 
     /// <param name="heldBytes">
-    /// What stores may keep from their topics, and tables from the steps behind them, until the task commits.
+    /// The maximum size of the changelog writes and table updates that are buffered until a commit.
     /// </param>
     /// <param name="hasWatermarks">
     /// Whether windows behind repartition topics wait for their writers, as on a cluster.
@@ -45,7 +45,7 @@ internal sealed class TestTask : IOutput, IDisposable
     /// <summary>The partitions that the task has chosen itself, in the order of <see cref="Sent"/>.</summary>
     public List<int?> ChosenPartitions { get; } = [];
 
-    /// <summary>Of each topic that the task writes to.</summary>
+    /// <summary>The partition count of each output topic.</summary>
     public int Partitions { get; init; } = 1;
 
     public int PartitionsOf(string topic) => Partitions;
@@ -79,7 +79,7 @@ internal sealed class TestTask : IOutput, IDisposable
     public void Add(string topic, string? key, string? value, long timestampMs = 0) =>
         Add(topic, Encode(key), Encode(value), timestampMs, []);
 
-    /// <summary>Processes all that can be without waiting.</summary>
+    /// <summary>Processes records until the task would have to wait.</summary>
     public void Run()
     {
         while (Task.Process())

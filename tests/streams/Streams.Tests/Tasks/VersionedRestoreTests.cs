@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.Streams.Tests.Tasks;
 
-/// <summary>What versioned tables know again after a restart.</summary>
+/// <summary>Tests restoring versioned tables from their changelogs.</summary>
 public sealed class VersionedRestoreTests
 {
     private const long Hour = 3_600_000;

@@ -7,7 +7,7 @@ namespace Milena.Streams.Tests.Windows;
 [Trait("Set", "Full")]
 public sealed class TaskMigrationTests
 {
-    /// <summary>All but one whose buffer is not to survive, and those of several tasks.</summary>
+    /// <summary>All single-task topologies, except the one whose buffer has no changelog.</summary>
     public static TheoryData<string> Names => [.. All];
 
     [Theory]
@@ -42,24 +42,24 @@ public sealed class TaskMigrationTests
             var whole = new TaskRun(topology);
             whole.Send(records);
             var committed = new List<string>();
-            TaskRun.Left? left = null;
+            TaskRun.Left? committedState = null;
             var run = new TaskRun(topology);
             for (var position = 0; position < records.Count;)
             {
-                var some = records.Skip(position).Take(random.Next(1, 40)).ToList();
-                run.Send(some);
+                var batch = records.Skip(position).Take(random.Next(1, 40)).ToList();
+                run.Send(batch);
                 if (random.Next(3) == 0)
                 {
                     // Nothing is left of it, and the thread restarts at the last commit.
                     run.Close();
-                    run = new TaskRun(topology, left);
+                    run = new TaskRun(topology, committedState);
                     continue;
                 }
 
-                left = run.Commit();
+                committedState = run.Commit();
                 committed.AddRange(run.Written);
                 run.Written.Clear();
-                position += some.Count;
+                position += batch.Count;
             }
 
             AssertSame(topology, whole.Written, committed);
@@ -67,8 +67,8 @@ public sealed class TaskMigrationTests
     }
 
     /// <summary>
-    /// Records without a partner go on at the next search for them, and until then a late one may come. When that is
-    /// depends on where the task began.
+    /// Excludes joins that emit unmatched records. These are emitted at the next scan, and a late record can match them
+    /// until then. The time of that scan depends on where the task started.
     /// </summary>
     public static TheoryData<string> NamesWithoutSearches => [.. All.Where(name => !HasUnmatchedStore(name))];
 

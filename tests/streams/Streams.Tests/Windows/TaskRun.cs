@@ -18,7 +18,7 @@ internal sealed class TaskRun : IOutput
     private readonly Topology _topology;
     private readonly StreamTask _task;
 
-    /// <param name="before">What the task has left that this one takes over from; null for none.</param>
+    /// <param name="before">The committed state to restore, or null to start empty.</param>
     /// <param name="memory">Where its stores keep their entries; null for the process's memory.</param>
     public TaskRun(string name, Left? before = null, StateMemory? memory = null)
     {
@@ -78,7 +78,7 @@ internal sealed class TaskRun : IOutput
         return builder.Build();
     }
 
-    /// <returns>What another task finds that goes on from here.</returns>
+    /// <returns>The committed state, from which another task can resume.</returns>
     public Left Commit()
     {
         _task.EmitHeldUpdates();
