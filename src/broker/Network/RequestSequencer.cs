@@ -16,7 +16,8 @@ internal sealed class RequestSequencer(IRequestDispatcher dispatcher)
     /// <summary>Completes when the next request may start, which then counts as started.</summary>
     public async ValueTask StartAsync(short apiKey)
     {
-        if (Volatile.Read(ref _pendingCount) > 0 && !dispatcher.MayOverlap(_lastApiKey, apiKey))
+        // A writer that was preempted in OnResponse can wake the waiter of a later request too early.
+        while (Volatile.Read(ref _pendingCount) > 0 && !dispatcher.MayOverlap(_lastApiKey, apiKey))
         {
             var allResponded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _allResponded, allResponded);
