@@ -266,12 +266,14 @@ internal sealed class ScheduleIndex : IDisposable
         var bytes = 0L;
         while (bytes < MaxBatchBytes && rows.Read())
         {
-            var (_, dueMs, offset) = Slot.FromRow(rows);
+            var (retryMs, dueMs, offset) = Slot.FromRow(rows);
             var checksum = rows.GetInt64(3);
             var key = rows.GetBytes(4);
             var value = rows.GetBytes(5);
             var headers = rows.GetBytes(6);
-            if (dueMs > nowMs || checksum != ComputeChecksum(offset, key, dueMs, value, headers))
+            // Retries have their own clock, which cannot be compared with due times.
+            var deliveryMs = retryMs > 0 ? retryMs : dueMs;
+            if (deliveryMs > nowMs || checksum != ComputeChecksum(offset, key, dueMs, value, headers))
             {
                 throw _file.CreateCorruptionError();
             }

@@ -101,6 +101,18 @@ public sealed class ScheduleIndexTests : IDisposable
             $"{schedule.Offset} {Convert.ToHexString(schedule.Key, 0, 4)} {schedule.DueMs} {schedule.Value.Length} {schedule.Headers.Single().Key}";
     }
 
+    [Fact]
+    public void A_retry_is_read_when_its_clock_is_behind_the_due_time()
+    {
+        const long RetryMs = StartMs - 1000;
+        var schedule = new Schedule(7, [1], StartMs, [2], []);
+        _index.Add([(schedule.Key, schedule)]);
+        _index.Merge();
+        _index.Postpone([(schedule, RetryMs)]);
+
+        Assert.Equal(7, Assert.Single(_index.ReadRetries(RetryMs, maxCount: 10)).Offset);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
