@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -229,6 +230,23 @@ public sealed class ProtobufDataTests
         Assert.True(schema.IsData(Convert.FromHexString("0A0208010A021002")));
         Assert.Equal("""{"n":{"a":1,"b":2}}""", schema.Read(Convert.FromHexString("0A0208010A021002")));
         Assert.False(schema.IsData(Convert.FromHexString("0A0208010A020801")));
+    }
+
+    [Fact]
+    public void A_timestamp_is_formatted_alike_in_every_culture()
+    {
+        var original = CultureInfo.CurrentCulture;
+        var culture = (CultureInfo)CultureInfo.InvariantCulture.Clone();
+        culture.DateTimeFormat.TimeSeparator = ".";
+        CultureInfo.CurrentCulture = culture;
+        try
+        {
+            Assert.Equal("1970-01-01T00:00:00Z", ProtoTimes.FormatTimestamp([]));
+        }
+        finally
+        {
+            CultureInfo.CurrentCulture = original;
+        }
     }
 
     [Fact]

@@ -34,7 +34,8 @@ internal static class ProtoTimes
                 $"The timestamp of {seconds} seconds and {nanos} nanoseconds is not between the years 1 and 9999.");
         }
 
-        return $"{DateTime.UnixEpoch.AddSeconds(seconds):yyyy-MM-dd'T'HH:mm:ss}{FormatFraction(nanos)}Z";
+        var time = DateTime.UnixEpoch.AddSeconds(seconds);
+        return string.Create(CultureInfo.InvariantCulture, $"{time:yyyy-MM-dd'T'HH:mm:ss}{FormatFraction(nanos)}Z");
     }
 
     /// <inheritdoc cref="FormatTimestamp"/>
