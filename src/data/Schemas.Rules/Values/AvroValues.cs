@@ -80,6 +80,12 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
             throw new FormatException($"Values are nested more than {MaxDepth} levels deep.");
         }
 
+        if (type is { Kind: AvroKind.Fixed, Size: 0 } or { Kind: AvroKind.Record, Fields.Count: 0 })
+        {
+            // These take no bytes, so only the decoder's count limits their number.
+            from.ReadNull();
+        }
+
         switch (type.Kind)
         {
             case AvroKind.Fixed:
