@@ -85,7 +85,7 @@ public sealed class DataMigration
         ReadOnlyMemory<byte> data, IReadOnlyList<int>? messageIndexes = null, string? passed = null)
     {
         RuleBudget.Begin();
-        var migrated = new ArrayBufferWriter<byte>(data.Length);
+        var migrated = new ArrayBufferWriter<byte>(Math.Max(1, data.Length));
         var to = DataValues.Of(_reader.Schema, messageIndexes, _writer.Schema);
         if (_steps.Count == 0)
         {

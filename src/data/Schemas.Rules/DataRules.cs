@@ -159,7 +159,7 @@ public sealed class DataRules
             throw new RuleException(rule, _mode, $"{lost} is not in the schema, and would be lost.");
         }
 
-        var changed = new ArrayBufferWriter<byte>(data.Length);
+        var changed = new ArrayBufferWriter<byte>(Math.Max(1, data.Length));
         try
         {
             values.Write(result, changed);

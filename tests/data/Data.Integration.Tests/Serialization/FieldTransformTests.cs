@@ -109,6 +109,18 @@ public sealed class FieldTransformTests
         }
     }
 
+    [Fact]
+    public void An_empty_protobuf_message_is_transformed_and_migrated()
+    {
+        using var rules = JsonDocument.Parse(Capitals);
+        var schema = ParsedSchema.Parse(SchemaFormat.Protobuf, """syntax = "proto3"; message R { string name = 1; }""");
+        var first = new RegisteredSchema(1, null, "r", 1, schema);
+        var second = new RegisteredSchema(2, null, "r", 2, schema) { Rules = SchemaRules.Of(null, rules.RootElement) };
+
+        Assert.Empty(DataRules.Of(second, RuleMode.Write)!.Run(ReadOnlyMemory<byte>.Empty).ToArray());
+        Assert.Empty(DataMigration.Of([first, second])!.Run(ReadOnlyMemory<byte>.Empty).ToArray());
+    }
+
     /// <summary>The newest version has a rule for reading, and none that leads to it.</summary>
     [Theory]
     [InlineData(
