@@ -17,6 +17,9 @@ internal sealed class EventRecords(
 
     public const string Header = "ChangeEventHeader";
 
+    /// <summary>Numbers become doubles, except for integers beyond this, which would lose digits.</summary>
+    private const long MaxExactDouble = 1L << 53;
+
     /// <returns>
     /// One record for each changed Salesforce record, because equal changes of several records come as one event.
     /// </returns>
@@ -123,7 +126,9 @@ internal sealed class EventRecords(
         JsonValueKind.Object =>
             json.EnumerateObject().ToDictionary(member => (object)member.Name, member => ReadJson(member.Value)),
         JsonValueKind.Array => json.EnumerateArray().Select(ReadJson).ToList(),
-        JsonValueKind.Number => json.TryGetInt64(out var number) ? number : json.GetDouble(),
+        JsonValueKind.Number when json.TryGetInt64(out var number) && number is < -MaxExactDouble or > MaxExactDouble =>
+            number,
+        JsonValueKind.Number => json.GetDouble(),
         JsonValueKind.True => true,
         JsonValueKind.False => false,
         JsonValueKind.String => json.GetString(),
