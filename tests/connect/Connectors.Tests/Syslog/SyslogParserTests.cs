@@ -111,6 +111,15 @@ public class SyslogParserTests
     }
 
     [Theory]
+    [InlineData("<٣>x")]
+    [InlineData("<1>1٣ - - - - - - x")]
+    [InlineData("<1>Jun ٣ 12:00:00 x")]
+    [InlineData("<1>Jun 3 202٣ 12:00:00 x")]
+    [InlineData("<1>0001-01-01T00:00:00 x")]
+    public void A_message_with_an_unreadable_number_or_time_is_kept_without_a_date(string text) =>
+        Assert.Null(Parser.Parse(Encoding.UTF8.GetBytes(text), Received).Date);
+
+    [Theory]
     [InlineData("<13>a\n<13>b\r\n<13>c", "<13>a;<13>b\r;<13>c")]
     [InlineData("5 <13>a6 <13>b\n12 <13>c\nd: efg", "<13>a;<13>b\n;<13>c\nd: efg")]
     [InlineData("2024-06-15 a\n12 apples\n7\n", "2024-06-15 a;12 apples;7")]

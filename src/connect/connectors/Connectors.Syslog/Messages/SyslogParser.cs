@@ -224,7 +224,14 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
             return null;
         }
 
-        return hasZone ? time : ApplyZone(time.DateTime, zoneName: "");
+        if (hasZone)
+        {
+            return time;
+        }
+
+        var utcTicks = time.Ticks - zone.GetUtcOffset(time.DateTime).Ticks;
+        var isInCalendar = utcTicks >= 0 && utcTicks <= DateTime.MaxValue.Ticks;
+        return isInCalendar ? ApplyZone(time.DateTime, zoneName: "") : null;
     }
 
     /// <param name="zoneName">
@@ -249,12 +256,12 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         return new DateTimeOffset(time, zone.GetUtcOffset(time));
     }
 
-    [GeneratedRegex(@"\A<(\d{1,3})>")]
+    [GeneratedRegex(@"\A<([0-9]{1,3})>")]
     private static partial Regex Priority();
 
     [
         GeneratedRegex(
-            @"\G(?<version>[1-9]\d{0,2}) (?<time>-|\d{4}-\d\d-\d\dT\S{8,40}) (?<host>\S{1,255}) (?<app>\S{1,255}) (?<process>\S{1,255}) (?<id>\S{1,255}) ")
+            @"\G(?<version>[1-9][0-9]{0,2}) (?<time>-|\d{4}-\d\d-\d\dT\S{8,40}) (?<host>\S{1,255}) (?<app>\S{1,255}) (?<process>\S{1,255}) (?<id>\S{1,255}) ")
     ]
     private static partial Regex Header5424();
 
@@ -264,7 +271,7 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     /// </summary>
     [
         GeneratedRegex(
-            @"\G *(?:\d{1,10}: ?)?(?:(?<origin>[\w.-]{1,255}): )?[*.]?(?<month>Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) {1,2}(?<day>\d{1,2}) (?:(?<year>\d{4}) )?(?<clock>\d{1,2}:\d\d:\d\d(?:\.\d{1,7})?)(?: (?<year>(?:19|20)\d\d)(?= ))?(?: (?<zone>UTC|GMT|Z|[+-]\d\d:?\d\d)(?=[ :])| [A-Z]{3,5}(?=:))?(?:: ?| |$)")
+            @"\G *(?:\d{1,10}: ?)?(?:(?<origin>[\w.-]{1,255}): )?[*.]?(?<month>Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec) {1,2}(?<day>[0-9]{1,2}) (?:(?<year>[0-9]{4}) )?(?<clock>\d{1,2}:\d\d:\d\d(?:\.\d{1,7})?)(?: (?<year>(?:19|20)[0-9][0-9])(?= ))?(?: (?<zone>UTC|GMT|Z|[+-]\d\d:?\d\d)(?=[ :])| [A-Z]{3,5}(?=:))?(?:: ?| |$)")
     ]
     private static partial Regex BsdTime();
 
