@@ -13,7 +13,7 @@ internal static partial class ColumnDefault
 
     /// <param name="expression">As the server writes it: <c>5</c>, <c>true</c>, <c>'new'::text</c>.</param>
     /// <param name="type">The column's type, as the server writes it.</param>
-    /// <param name="length">The length to which values are padded with blanks.</param>
+    /// <param name="length">The length to which values are padded with blanks; negative for none.</param>
     /// <returns>The value as it appears in a row; null if the default is not a constant of that type.</returns>
     public static string? Read(string expression, string type, int length)
     {
@@ -34,7 +34,7 @@ internal static partial class ColumnDefault
         }
 
         var value = constant.Groups["text"].Value.Replace("''", "'", StringComparison.Ordinal);
-        return type == "bpchar" ? value.PadRight(length) : value;
+        return type == "bpchar" && length > 0 ? value.PadRight(length) : value;
     }
 
     private static bool IsCompatible(string constantType, string columnType)
