@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.Text;
+using System.Text.Json;
 using Milena.Connect.Api;
 using Milena.Connectors.Files;
 
@@ -126,6 +127,15 @@ public class JsonAndLineFileTests
         Assert.Equal(["a", "c"], Rows.Of(await source.ReadAsync(2)));
         Assert.Contains(
             "log, line 2: it is longer than 67108864 bytes", source.Reported["log"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_smallest_long_as_a_timestamp_is_bad_data()
+    {
+        var data = new JsonData(new DateNotations([], "UTC"));
+        var json = JsonElement.Parse("-9223372036854775808");
+
+        Assert.Throws<DataException>(() => data.Read(LogicalTypes.TimestampSchema, json, "'at'"));
     }
 
     [Fact]

@@ -116,7 +116,7 @@ internal sealed class JsonData(DateNotations dates, RoundedNumbers? rounded = nu
 
             if (json.ValueKind == JsonValueKind.Number
                 && json.TryGetInt64(out var milliseconds)
-                && Math.Abs(milliseconds) < MaxEpochMilliseconds)
+                && milliseconds is > -MaxEpochMilliseconds and < MaxEpochMilliseconds)
             {
                 return DateTime.UnixEpoch.AddMilliseconds(milliseconds);
             }
