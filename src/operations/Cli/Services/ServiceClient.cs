@@ -36,7 +36,10 @@ internal sealed class ServiceClient : IDisposable
         if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address)
             || address.Scheme is not ("http" or "https"))
         {
-            throw new CommandException($"'{url}' is no URL for {service.Option}, such as {service.Address}.");
+            // A malformed URL has no known structure, so anything before an @ may be a password.
+            var at = url?.LastIndexOf('@') ?? -1;
+            var shownUrl = at < 0 ? url : $"…{url![at..]}";
+            throw new CommandException($"'{shownUrl}' is no URL for {service.Option}, such as {service.Address}.");
         }
 
         _http = ServiceHttp.Open(address, settings ?? ClientSettings.None);

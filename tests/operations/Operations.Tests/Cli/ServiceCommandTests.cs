@@ -27,6 +27,15 @@ public sealed class ServiceCommandTests(ServiceCommandTests.WithRegistry milena)
             (gone.ExitCode, gone.Errors));
     }
 
+    [Fact]
+    public async Task The_error_for_a_malformed_url_omits_its_password()
+    {
+        var run = await Run.OfAsync(["schema", "get", "a", "--registry", "htp://name:hunter2@127.0.0.1"]);
+
+        Assert.Contains("is no URL", run.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", run.Errors, StringComparison.Ordinal);
+    }
+
     private Task<Run> RunAsync(params string[] arguments) =>
         Run.OfAsync(["schema", .. arguments, "--registry", milena.Broker.SchemaRegistryUrl!]);
 
