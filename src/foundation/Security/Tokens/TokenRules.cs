@@ -43,7 +43,8 @@ public sealed record TokenRules
                 "the token has no time at which it expires (exp), or one of its times is no number");
         }
 
-        var validUntil = expires.Value + ClockSkew;
+        var isSkewInRange = ClockSkew < DateTimeOffset.MaxValue - expires.Value;
+        var validUntil = isSkewInRange ? expires.Value + ClockSkew : DateTimeOffset.MaxValue;
         if (validUntil <= now)
         {
             return TokenValidation.Reject($"the token expired at {expires:u}");

@@ -163,6 +163,13 @@ public sealed class TokenLoginTests
         Assert.Equal("unreachable", Assert.Single(_failures).Message);
     }
 
+    [Fact]
+    public async Task A_token_that_expires_at_the_end_of_the_calendar_is_accepted()
+    {
+        var token = JsonWebToken.CreateUnsigned("""{"sub":"alice","exp":253402300799}""");
+        Assert.IsType<ExchangeStep.Accepted>(await LogIn(new UnsecuredTokens(new TokenRules(), _clock), token));
+    }
+
     [Theory]
     [InlineData("")]
     [InlineData("n,,")]
