@@ -31,7 +31,8 @@ internal sealed class SecretsWatcher(
     /// </returns>
     public bool CheckForChange(ConnectorConfig connector)
     {
-        var reloads = connector.Settings.GetValueOrDefault(ConnectorSettings.Reload) != ConnectorSettings.NoReload;
+        var action = connector.Settings.GetValueOrDefault(ConnectorSettings.Reload)?.Trim();
+        var reloads = !string.Equals(action, ConnectorSettings.NoReload, StringComparison.OrdinalIgnoreCase);
         var hasReferences = connector.Settings.Values.Any(
             value => value?.Contains("${", StringComparison.Ordinal) == true);
         if (!reloads || !hasReferences)
