@@ -67,6 +67,8 @@ internal sealed class RegistryClient : IDisposable
         {
             throw new TimeoutException($"A client of the schema registries has not ended within {StopTimeout}.");
         }
+
+        _thread.ThrowIfFailed();
     }
 
     public void Dispose()
