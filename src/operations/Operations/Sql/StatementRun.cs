@@ -258,7 +258,7 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     private static long CountCharacters(IReadOnlyList<string?> row) => row.Sum(value => value?.Length ?? 0);
 
     private static string? TruncateValue(string? value) =>
-        value is { Length: > MaxValueLength } ? $"{value[..MaxValueLength]}…" : value;
+        value is { Length: > MaxValueLength } ? $"{Records.Texts.Cut(value, MaxValueLength)}…" : value;
 
     [GeneratedRegex(@"^\s*((SELECT|WITH)\b|\()", RegexOptions.IgnoreCase)]
     private static partial Regex Asks();

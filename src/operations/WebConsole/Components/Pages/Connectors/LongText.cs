@@ -13,6 +13,7 @@ internal static class LongText
             return text ?? "";
         }
 
-        return string.Format(null, ConnectorTexts.Cut, text[..max], Amounts.Count(text.Length));
+        var start = Operations.Records.Texts.Cut(text, max);
+        return string.Format(null, ConnectorTexts.Cut, start, Amounts.Count(text.Length));
     }
 }
