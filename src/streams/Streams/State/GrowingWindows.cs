@@ -193,6 +193,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
 
             _segments.Clear();
             TrimTimeIndex(long.MaxValue);
+            ResetTimes();
         }
     }
 

@@ -93,6 +93,16 @@ internal abstract class WindowEntries(long retentionMs)
 
     public abstract void Close();
 
+    /// <summary>
+    /// Called under the lock when closing: after a failed load, the same store is restored from its changelog.
+    /// </summary>
+    protected void ResetTimes()
+    {
+        _latestMs = -1;
+        _limitMs = long.MaxValue;
+        ReachedMs = -1;
+    }
+
     protected abstract void SaveEntries(StateWriter writer);
 
     protected abstract void LoadEntries(StateReader reader);
@@ -255,6 +265,8 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
             Size?.Set(0);
             _byKey.Clear();
             _timeIndex?.Clear();
+            _sweptMs = -1;
+            ResetTimes();
         }
     }
 

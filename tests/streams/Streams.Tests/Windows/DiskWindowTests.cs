@@ -141,6 +141,21 @@ public sealed class DiskWindowTests : IDisposable
         windows.Close();
     }
 
+    [Fact]
+    public void Closed_windows_forget_their_expiry_time()
+    {
+        var memory = new StateMemory(new RocksDisk(_folder), maxBytes: 30_000);
+        WindowEntries[] stores = [new MemoryWindows(RetentionMs), memory.CreateWindows("windows", RetentionMs, false)];
+        foreach (var windows in stores)
+        {
+            windows.Put("key"u8, 10 * RetentionMs, [1]);
+            windows.Close();
+
+            Assert.True(windows.Put("key"u8, RetentionMs, [2]));
+            windows.Close();
+        }
+    }
+
     /// <summary>Aggregates, sessions, joins and their topics with next to no memory.</summary>
     [Theory]
     [MemberData(nameof(Names))]
