@@ -84,6 +84,12 @@ internal sealed class Punctuations(TimeProvider time)
             .ToList();
         foreach (var entry in dueEntries)
         {
+            // An earlier action of this pass may have cancelled it.
+            if (entry.IsDisposed)
+            {
+                continue;
+            }
+
             hasCalled = true;
             entry.AwaitsStart = false;
             // Missed calls are not made up for.
@@ -116,6 +122,12 @@ internal sealed class Punctuations(TimeProvider time)
         /// </summary>
         public bool AwaitsStart { get; set; }
 
-        public void Dispose() => schedule.Remove(this);
+        public bool IsDisposed { get; private set; }
+
+        public void Dispose()
+        {
+            IsDisposed = true;
+            schedule.Remove(this);
+        }
     }
 }
