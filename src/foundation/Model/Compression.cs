@@ -199,7 +199,7 @@ public static class Compression
             {
                 var free = output.Free(1);
                 // One byte more than the bound is asked for, to tell "exactly full" from "too large".
-                var capacity = Math.Min(free.Length, maxOutputBytes - output.Length + 1);
+                var capacity = Math.Min(free.Length - 1, maxOutputBytes - output.Length) + 1;
                 var read = gzip.Read(free[..capacity]);
                 if (read == 0)
                 {

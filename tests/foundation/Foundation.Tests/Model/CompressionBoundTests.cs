@@ -82,6 +82,19 @@ public sealed class CompressionBoundTests
     }
 
     [Fact]
+    public void Gzip_reads_back_under_the_largest_bound()
+    {
+        const CompressionCodec Codec = CompressionCodec.Gzip;
+        byte[] plain = [1, 2, 3];
+        using var packed = new PooledBytes(16);
+        Compression.Compress(Codec, Compression.DefaultLevel(Codec), plain, packed);
+
+        Assert.True(Compression.TryDecompress(Codec, packed.Span, int.MaxValue, out var output, out var error), error);
+        using var unpacked = output!;
+        Assert.Equal(plain, unpacked.Span.ToArray());
+    }
+
+    [Fact]
     public void Lz4_frames_with_linked_blocks_and_checksums_are_accepted()
     {
         var random = new Random(3);
