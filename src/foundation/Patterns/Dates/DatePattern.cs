@@ -81,6 +81,11 @@ public sealed class DatePattern
 
         var utc = DateTime.UnixEpoch.AddTicks(ms * TimeSpan.TicksPerMillisecond);
         var offset = zone.GetUtcOffset(utc);
+        if (ms + (long)offset.TotalMilliseconds is < StartOfYear1Ms or >= StartOfYear10000Ms)
+        {
+            throw new FormatException($"{ms} is no time between the years 1 and 9999 in the zone {zone.Id}.");
+        }
+
         return FormatLocalTime(utc + offset, offset, zone);
     }
 

@@ -76,6 +76,15 @@ public sealed class DialectTests
             replacement => Assert.Throws<FormatException>(() => regex.Expand(replacement, Match.Empty)));
     }
 
+    [Fact]
+    public void A_time_that_its_zone_moves_out_of_the_calendar_is_a_format_error()
+    {
+        var zone = TimeZoneInfo.CreateCustomTimeZone("east", TimeSpan.FromHours(2), "east", "east");
+        var pattern = new DatePattern("yyyy", DateDialect.DateTimeFormatter);
+
+        Assert.Throws<FormatException>(() => pattern.Format(DateTimeOffset.MaxValue.ToUnixTimeMilliseconds(), zone));
+    }
+
     [Theory]
     [InlineData("YYYY", "2026", "2026", "2025")]
     [InlineData("ww", "01", "01", "52")]
