@@ -54,7 +54,16 @@ internal static class InlineTags
             throw RegistryErrors.Unsupported("tags of Protobuf schemas");
         }
 
-        var root = ParseSchemaJson(text);
+        JsonNode? root;
+        try
+        {
+            root = ParseSchemaJson(text);
+        }
+        catch (JsonException e)
+        {
+            throw RegistryErrors.InvalidSchema($"The schema is not valid JSON: {e.Message}");
+        }
+
         var entities = FindEntities(format, root).ToList();
         foreach (var change in added ?? [])
         {

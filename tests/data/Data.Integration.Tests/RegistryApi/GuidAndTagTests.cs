@@ -179,6 +179,16 @@ public sealed class GuidAndTagTests(MilenaFixture milena) : IClassFixture<Milena
             (string?)(await registry.GetAsync("/subjects/users/versions/latest")).Json["metadata"]!["properties"]!["owner"]);
     }
 
+    [Fact]
+    public async Task Malformed_json_with_tags_is_an_invalid_schema()
+    {
+        await using var registry = await StartAsync(milena.Broker);
+        var body = JsonNode.Parse(
+            """{"schema":"{","schemaTagsToAdd":[{"schemaEntity":{"entityPath":"R.a","entityType":"sr_field"},"tags":["PII"]}]}""")!;
+
+        (await registry.PostAsync("/subjects/users/versions", body)).AssertError(42201);
+    }
+
     [Theory]
     [InlineData("""{"domainRules":[{"type":"CEL"}]}""", 42210)]
     [InlineData("""{"domainRules":[{"name":"1st","type":"CEL"}]}""", 42210)]
