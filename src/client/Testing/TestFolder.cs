@@ -67,6 +67,7 @@ internal sealed class TestFolder : IDisposable
         DeleteAbandonedFolders();
         AppDomain.CurrentDomain.ProcessExit += (_, _) =>
         {
+            using var lockScope = FoldersLock.EnterScope();
             foreach (var folder in OpenFolders.ToList())
             {
                 folder.Dispose();
