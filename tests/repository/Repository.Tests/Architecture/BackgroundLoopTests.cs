@@ -12,12 +12,12 @@ public sealed class BackgroundLoopTests
         ["Platform: ServiceThreadPool.Serve"] = "It runs tasks and their continuations, which hand their exceptions to the callers that await them.",
         ["Platform: ServiceThreadPool.Supervise"] = "Only starting a thread can fail, and it tries that again.",
         ["Platform: FixedThreadPool.GrowWhileExhausted"] = "It only reads and sets the limits of the thread pool, which throws nothing.",
-        ["Threading: LoopThreads.Run"] = "It runs continuations and mailboxes, which hand their exceptions to their callers and supervisors.",
-        ["Threading: LoopWatchdog.Run"] = "Only starting a thread can fail, and it tries that again.",
-        ["Storage: DiskThreads.Run"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
-        ["Replication: WorkThread.Run"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
-        ["Coordinators: MarkerDelivery.SendAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
-        ["Broker: ShareStateWriter.WriteAllAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
+        ["Threading: LoopThreads.RunOfferedLoops"] = "It runs continuations and mailboxes, which hand their exceptions to their callers and supervisors.",
+        ["Threading: LoopWatchdog.WatchLoops"] = "Only starting a thread can fail, and it tries that again.",
+        ["Storage: DiskThreads.RunQueuedTasks"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
+        ["Replication: WorkThread.RunQueuedActions"] = "An exception ends the process with its trace. To go on would skip a flush or a truncation.",
+        ["Coordinators: MarkerDelivery.SendQueuedBatchesAsync"] = "It hands each failure to the transactions that wait for it, and these try again.",
+        ["Broker: ShareStateWriter.RunWriteLoopAsync"] = "It hands each failure to the consumers that wait for it, and ends its share partition.",
     };
 
     [Fact]
