@@ -218,7 +218,7 @@ public sealed record SqlOptions
             if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url.Host.Length == 0)
             {
                 throw new FormatException(
-                    $"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
+                    $"'{Redactor.HideUserInfo(text)}' is no value for {name}: it takes a URL such as http://localhost:8083.");
             }
 
             return url;

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Milena.Host.Configuration;
+using Milena.Platform;
 using Milena.Settings;
 using Milena.Wire;
 
@@ -145,7 +146,7 @@ internal sealed record LdapSettings(
             || uri is not { Scheme: "ldap" or "ldaps", Host.Length: > 0 })
         {
             throw new StartupException(
-                $"'{address}' is no value for {Url}: it takes addresses such as ldaps://HOST:636, with spaces in between.");
+                $"'{Redactor.HideUserInfo(address)}' is no value for {Url}: it takes addresses such as ldaps://HOST:636, with spaces in between.");
         }
 
         try

@@ -235,7 +235,7 @@ internal sealed class LoginMechanisms(
             || source.Scheme is not ("http" or "https" or "file"))
         {
             throw new FormatException(
-                $"'{address}' is no value for sasl.oauthbearer.jwks.endpoint.url: it takes an address that begins with https:// or file://.");
+                $"'{Redactor.HideUserInfo(address)}' is no value for sasl.oauthbearer.jwks.endpoint.url: it takes an address that begins with https:// or file://.");
         }
 
         TimeSpan ReadDuration(string name) =>

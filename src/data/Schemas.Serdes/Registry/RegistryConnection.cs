@@ -230,9 +230,7 @@ internal sealed class RegistryConnection : IDisposable
                 || uri.Scheme is not ("http" or "https")
                 || uri.Query.Length > 0)
             {
-                // A malformed URL has no known structure, so anything before an @ may be a password.
-                var at = text.LastIndexOf('@');
-                var shownUrl = at < 0 ? text : $"…{text[at..]}";
+                var shownUrl = Redactor.HideUserInfo(text);
                 throw new FormatException(
                     $"'{shownUrl}' is no URL of a schema registry, such as http://localhost:8081. Several have commas in between.");
             }

@@ -53,6 +53,13 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     /// <summary>Whether a value is what an output shows in place of a secret.</summary>
     public static bool IsPlaceholder(string? value) => value is Hidden or HiddenInPlans or HiddenInConsole;
 
+    /// <summary>A malformed URL has no known structure, so anything before an @ may be a password.</summary>
+    public static string HideUserInfo(string malformedUrl)
+    {
+        var separator = malformedUrl.LastIndexOf('@');
+        return separator < 0 ? malformedUrl : Hidden + malformedUrl[separator..];
+    }
+
     /// <summary>
     /// Returns a setting's value for display. A value that contains a secret is replaced entirely, because the end of
     /// an embedded secret cannot be detected reliably.

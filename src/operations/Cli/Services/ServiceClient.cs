@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Cli.Logins;
 using Milena.Operations;
+using Milena.Platform;
 
 namespace Milena.Cli.Services;
 
@@ -36,9 +37,7 @@ internal sealed class ServiceClient : IDisposable
         if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address)
             || address.Scheme is not ("http" or "https"))
         {
-            // A malformed URL has no known structure, so anything before an @ may be a password.
-            var at = url?.LastIndexOf('@') ?? -1;
-            var shownUrl = at < 0 ? url : $"…{url![at..]}";
+            var shownUrl = Redactor.HideUserInfo(url ?? service.Address);
             throw new CommandException($"'{shownUrl}' is no URL for {service.Option}, such as {service.Address}.");
         }
 
