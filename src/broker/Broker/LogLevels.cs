@@ -13,7 +13,7 @@ public sealed class LogLevels
 
     public LogLevels(LogLevel level)
     {
-        Root = new Logger(parent: null) { Own = level };
+        Root = new Logger(parent: null) { ExplicitLevel = level };
         _loggers["root"] = Root;
     }
 
@@ -22,21 +22,21 @@ public sealed class LogLevels
     {
         private const LogLevel Inherited = (LogLevel)(-1);
 
-        private volatile LogLevel _own = Inherited;
+        private volatile LogLevel _explicitLevel = Inherited;
 
         /// <summary>The lowest level that is written.</summary>
-        public LogLevel Level => Own ?? parent!.Level;
+        public LogLevel Level => ExplicitLevel ?? parent!.Level;
 
         /// <summary>The level set on this logger; null if it inherits its parent's level.</summary>
-        internal LogLevel? Own
+        internal LogLevel? ExplicitLevel
         {
             get
             {
-                var level = _own;
+                var level = _explicitLevel;
                 return level != Inherited ? level : null;
             }
 
-            set => _own = value ?? Inherited;
+            set => _explicitLevel = value ?? Inherited;
         }
     }
 
@@ -45,14 +45,14 @@ public sealed class LogLevels
     /// <summary>All loggers created so far, including their ancestors and the root.</summary>
     public IReadOnlyDictionary<string, Logger> All => _loggers;
 
-    public void Set(string name, LogLevel level) => Of(name).Own = level;
+    public void Set(string name, LogLevel level) => GetOrCreateLogger(name).ExplicitLevel = level;
 
-    public Logger Of(string name) => _loggers.GetOrAdd(name, static (name, levels) => levels.CreateLogger(name), this);
+    public Logger GetOrCreateLogger(string name) => _loggers.GetOrAdd(name, static (name, levels) => levels.CreateLogger(name), this);
 
     private Logger CreateLogger(string name)
     {
         var lastDot = name.LastIndexOf('.');
-        var parent = lastDot > 0 ? Of(name[..lastDot]) : Root;
+        var parent = lastDot > 0 ? GetOrCreateLogger(name[..lastDot]) : Root;
         return new Logger(parent);
     }
 }

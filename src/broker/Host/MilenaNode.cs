@@ -181,7 +181,7 @@ public sealed class MilenaNode : IAsyncDisposable
     {
         var log = logs.CreateLogger(NodeLog.Category);
         IdleSettings.Log(configuration, log);
-        new OpenAddresses(configuration, log).CheckOthers();
+        new OpenAddresses(configuration, log).CheckNonKafkaAddresses();
         var ldap = LdapDirectory.Of(configuration.Kafka, time, log);
         var logins = new LoginMechanisms(new MetadataStore(), AllowAllAuthorizer.Instance, time, log)
         {

@@ -51,10 +51,10 @@ internal sealed class NodeTerminator
     }
 
     /// <summary>Ends the process because of a configuration error, which a restart would not fix.</summary>
-    public void Reject(string reason) => SignalExit(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));
+    public void FailAsMisconfigured(string reason) => SignalExit(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));
 
     /// <summary>The node must restart within its process, because the cluster has continued without it.</summary>
-    public void StartAgain(string reason) => SignalExit(new NodeExit(reason, StartAgain: true));
+    public void RequestRestart(string reason) => SignalExit(new NodeExit(reason, StartAgain: true));
 
     private void SignalExit(NodeExit exit)
     {

@@ -29,7 +29,7 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
     private const int MaxEmptyResponses = 20;
 
-    public static readonly TimeSpan ShortestTrust = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan MinResultLifetime = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan LongPoll = TimeSpan.FromMilliseconds(500);
 
@@ -86,9 +86,9 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         }
 
         var finishedAt = source.Time.GetTimestamp();
-        var resultLifetime = ShortestTrust + (ResultLifetimeFactor * source.Time.GetElapsedTime(startedAt));
-        partition.KeysAreSafe = (finishedAt, resultLifetime);
-        partition.CheckedEnd = _localEndOffset;
+        var resultLifetime = MinResultLifetime + (ResultLifetimeFactor * source.Time.GetElapsedTime(startedAt));
+        partition.TombstoneSafetyWindow = (finishedAt, resultLifetime);
+        partition.KeyCheckEndOffset = _localEndOffset;
         source.ScheduleLeaderLookup(partition, TimeSpan.Zero);
     }
 

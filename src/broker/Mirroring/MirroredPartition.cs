@@ -75,7 +75,7 @@ internal sealed class MirroredPartition(
     public long VerifiedEnd { get; set; } = -1;
 
     /// <summary>The log end offset at which a <see cref="DeletedKeyCheck"/> last passed; -1 for none.</summary>
-    public long CheckedEnd { get; set; } = -1;
+    public long KeyCheckEndOffset { get; set; } = -1;
 
     /// <summary>The source's log start offset, recorded if it is beyond the local log end offset.</summary>
     public long SourceStart { get; set; }
@@ -84,7 +84,7 @@ internal sealed class MirroredPartition(
     public int Failures { get; set; }
 
     /// <summary>The number of consecutive responses in which the source's log was shorter than the local log.</summary>
-    public int ShortResponses { get; set; }
+    public int SourceBehindCount { get; set; }
 
     /// <summary>
     /// The timestamp of the last response with records. Partitions that have waited longest are asked for first.
@@ -98,10 +98,10 @@ internal sealed class MirroredPartition(
     /// <remarks>
     /// Unknown after a pause, in which the source may have lowered its <c>delete.retention.ms</c> unseen.
     /// </remarks>
-    public (long At, TimeSpan For)? KeysAreSafe { get; set; } = InheritKeySafety(
+    public (long At, TimeSpan For)? TombstoneSafetyWindow { get; set; } = InheritKeySafety(
         earlier, isFetching: source is not null);
 
-    public bool MayHaveMissedTombstones => KeysAreSafe is not { } safe || time.GetElapsedTime(safe.At) >= safe.For;
+    public bool MayHaveMissedTombstones => TombstoneSafetyWindow is not { } safe || time.GetElapsedTime(safe.At) >= safe.For;
 
     public TimeSpan DeleteRetention =>
         TimeSpan.FromMilliseconds(
@@ -145,7 +145,7 @@ internal sealed class MirroredPartition(
         var caughtUpAt = _report.CaughtUpAt;
         VerifiedEnd = end;
         Failures = 0;
-        ShortResponses = 0;
+        SourceBehindCount = 0;
         if (bytes > 0)
         {
             ServedAt = receivedAt;
@@ -165,7 +165,7 @@ internal sealed class MirroredPartition(
         if (end >= target.SourceEnd)
         {
             caughtUpAt = target.At;
-            KeysAreSafe = (target.At, DeleteRetention);
+            TombstoneSafetyWindow = (target.At, DeleteRetention);
             _catchUpTarget = isCaughtUp ? null : (sourceEnd, receivedAt);
         }
 
@@ -218,7 +218,7 @@ internal sealed class MirroredPartition(
             return null;
         }
 
-        return earlier.KeysAreSafe;
+        return earlier.TombstoneSafetyWindow;
     }
 
     private TimeSpan? GetTimeSince(long? timestamp) => timestamp is { } at ? time.GetElapsedTime(at) : null;

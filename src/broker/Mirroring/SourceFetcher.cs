@@ -20,7 +20,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
     /// Mirroring stops after this many consecutive responses in which the source's log is shorter than the local log.
     /// A few are tolerated, because a new source leader may not serve its whole log at once.
     /// </summary>
-    private const int ShortResponsesBeforeStop = 5;
+    private const int MaxSourceBehindResponses = 5;
 
     /// <summary>
     /// The maximum wait of a fetch. The source responds as soon as it has a record, so this wait delays only newly added
@@ -269,8 +269,8 @@ internal sealed class SourceFetcher : IAsyncDisposable
             return;
         }
 
-        partition.ShortResponses++;
-        if (partition.ShortResponses < ShortResponsesBeforeStop || end == 0)
+        partition.SourceBehindCount++;
+        if (partition.SourceBehindCount < MaxSourceBehindResponses || end == 0)
         {
             _source.RetryAfterSourceError(ReleasePartition(partition), ErrorCode.OffsetOutOfRange);
         }
@@ -344,7 +344,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         if (request.End == 0 || request.End != end)
         {
             // The local log is empty, so it has no value whose tombstone could be missed.
-            partition.KeysAreSafe = (receivedAt, partition.DeleteRetention + DeletedKeyCheck.ShortestTrust);
+            partition.TombstoneSafetyWindow = (receivedAt, partition.DeleteRetention + DeletedKeyCheck.MinResultLifetime);
         }
 
         if (batches.First is { } first && first.BaseOffset < end)
@@ -392,7 +392,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
     {
         var partition = request.Partition;
         var startsAfterLocalLog = batches.First is { } first && first.BaseOffset >= end;
-        var lacksLastBatch = request.Offset < end && startsAfterLocalLog && partition.CheckedEnd != end;
+        var lacksLastBatch = request.Offset < end && startsAfterLocalLog && partition.KeyCheckEndOffset != end;
         // An offset gap proves compaction even if the local cleanup.policy differs: configs are mirrored after records.
         // A tiered log is never compacted.
         var mayLackTombstones = batches.HasGaps

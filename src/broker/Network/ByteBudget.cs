@@ -37,7 +37,7 @@ public sealed class ByteBudget(long capacity)
     }
 
     /// <summary>Takes the bytes if half of all memory stays free.</summary>
-    public bool TryTakeOfPlenty(long bytes)
+    public bool TryTakeIfHalfStaysFree(long bytes)
     {
         lock (_gate)
         {

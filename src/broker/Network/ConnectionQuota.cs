@@ -45,7 +45,7 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
 
     /// <summary>Counts a new connection against the limit for the current second.</summary>
     /// <returns>Zero if the limit allows it, otherwise how long to wait before the next try.</returns>
-    public TimeSpan TakePlaceInSecond()
+    public TimeSpan RecordConnectionAttempt()
     {
         var max = Volatile.Read(ref _limits).MaxNewPerSecond;
         lock (_gate)

@@ -74,7 +74,7 @@ internal sealed class KafkaConnection : IDisposable
     /// How long the client has spent on the TLS handshake and login so far; zero once they are done, or if none is
     /// needed.
     /// </summary>
-    public TimeSpan Unknown
+    public TimeSpan UnauthenticatedTime
     {
         get
         {
@@ -87,13 +87,13 @@ internal sealed class KafkaConnection : IDisposable
     /// How long the connection has been silent with no request in progress, or how long the client has read nothing of
     /// a response.
     /// </summary>
-    public TimeSpan Idle => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : TimeSinceActivity;
+    public TimeSpan IdleTime => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : TimeSinceActivity;
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
-    public TimeSpan Withholding => _incomingFrame is { IsWaiting: false } ? TimeSinceActivity : TimeSpan.Zero;
+    public TimeSpan StalledRequestTime => _incomingFrame is { IsWaitingForMemory: false } ? TimeSinceActivity : TimeSpan.Zero;
 
     /// <summary>Requests that were started and not served yet.</summary>
-    public int Pending => Volatile.Read(ref _inFlight);
+    public int PendingRequestCount => Volatile.Read(ref _inFlight);
 
     /// <summary>The API of the oldest pending request. All later responses wait for it.</summary>
     public ApiKey OldestApiKey => _writer.AwaitedApiKey;

@@ -144,7 +144,7 @@ public sealed class KafkaListener : IAsyncDisposable
         {
             foreach (var (id, (connection, _)) in _connections)
             {
-                NetworkLog.NoResponse(_log, connection.Pending, id, StopTimeout, connection.OldestApiKey);
+                NetworkLog.NoResponse(_log, connection.PendingRequestCount, id, StopTimeout, connection.OldestApiKey);
             }
         }
     }
@@ -188,7 +188,7 @@ public sealed class KafkaListener : IAsyncDisposable
     /// <returns>False when the node stops.</returns>
     private async ValueTask<bool> TryWaitForRateLimitAsync()
     {
-        var wait = _quota.TakePlaceInSecond();
+        var wait = _quota.RecordConnectionAttempt();
         while (wait > TimeSpan.Zero)
         {
             _rejections.ReportRateLimit();
@@ -198,7 +198,7 @@ public sealed class KafkaListener : IAsyncDisposable
                 return false;
             }
 
-            wait = _quota.TakePlaceInSecond();
+            wait = _quota.RecordConnectionAttempt();
         }
 
         return true;
@@ -301,16 +301,16 @@ public sealed class KafkaListener : IAsyncDisposable
         var isMemoryShort = _budget.IsShort;
         foreach (var (connection, _) in _connections.Values)
         {
-            if (_settings.MaxIdle >= TimeSpan.Zero && connection.Idle > _settings.MaxIdle)
+            if (_settings.MaxIdle >= TimeSpan.Zero && connection.IdleTime > _settings.MaxIdle)
             {
                 connection.Close($"silent, or reading no response, for longer than {_settings.MaxIdle}");
             }
-            else if (connection.Unknown > LoginTimeout)
+            else if (connection.UnauthenticatedTime > LoginTimeout)
             {
                 connection.Close(
                     $"it has not set up TLS, or not authenticated, within {LoginTimeout}", LogLevel.Warning);
             }
-            else if (isMemoryShort && connection.Withholding > StalledRequestTimeout)
+            else if (isMemoryShort && connection.StalledRequestTime > StalledRequestTimeout)
             {
                 connection.Close(
                     $"nothing came of the rest of a request for {StalledRequestTimeout}, and others wait for the memory that it takes",

@@ -34,7 +34,7 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
     /// When sendfile would block, this many bytes go through a plain send, which completes when the socket has space
     /// again.
     /// </summary>
-    private const int WaitBytes = 4 * 1024;
+    private const int BackpressureChunkBytes = 4 * 1024;
 
     /// <exception cref="EndOfStreamException">The file is shorter than the response has announced.</exception>
     public async ValueTask WriteAsync(IRecordsSource source)
@@ -70,7 +70,7 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
             var length = Math.Min(source.Length - sent, MaxSendFileBytes);
             SendFileResult result;
             int sentBytes;
-            if (CachedFile.Holds(file, position + sent, length))
+            if (CachedFile.IsRangeCached(file, position + sent, length))
             {
                 (result, sentBytes) = socket.SendFile(file, position + sent, length);
             }
@@ -88,7 +88,7 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
                     sent += sentBytes;
                     break;
                 default:
-                    sent += await ReadIntoBufferAsync(source, sent, WaitBytes);
+                    sent += await ReadIntoBufferAsync(source, sent, BackpressureChunkBytes);
                     await buffer.FlushAsync(more: true);
                     break;
             }

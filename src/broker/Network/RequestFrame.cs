@@ -7,7 +7,7 @@ namespace Milena.Network;
 /// them.
 /// </summary>
 /// <remarks>
-/// A frame starts with its size. While memory is plentiful, up to <see cref="TrustedSize"/> is allocated at once,
+/// A frame starts with its size. While memory is plentiful, up to <see cref="MaxInitialBufferBytes"/> is allocated at once,
 /// because nearly every request arrives quickly. Otherwise the array starts small and grows with the received bytes, so
 /// that a client cannot use up memory just by announcing a large size.
 /// </remarks>
@@ -23,8 +23,8 @@ namespace Milena.Network;
 internal sealed class RequestFrame(
     int size, ByteBudget connection, ByteBudget memory, bool waits, bool isTrusted = true) : IDisposable
 {
-    private const int TrustedSize = 2 * 1024 * 1024;
-    public const int SmallestSize = 4 * 1024;
+    private const int MaxInitialBufferBytes = 2 * 1024 * 1024;
+    public const int MinBufferBytes = 4 * 1024;
 
     private byte[] _array = [];
     private int _reservedBytes;
@@ -36,7 +36,7 @@ internal sealed class RequestFrame(
     public bool IsComplete => _receivedBytes == size;
 
     /// <summary>The frame is waiting for memory, not for the client.</summary>
-    public bool IsWaiting => _isWaiting;
+    public bool IsWaitingForMemory => _isWaiting;
 
     /// <summary>
     /// The complete frame. It is writable, because brokers stamp record batches in place before they append them.
@@ -44,13 +44,13 @@ internal sealed class RequestFrame(
     public Memory<byte> Bytes => _array.AsMemory(0, size);
 
     /// <summary>The space for the next bytes; never more than the frame still needs.</summary>
-    public Memory<byte> Free => _array.AsMemory(_receivedBytes, _reservedBytes - _receivedBytes);
+    public Memory<byte> FreeSpace => _array.AsMemory(_receivedBytes, _reservedBytes - _receivedBytes);
 
-    /// <summary>Records that this many bytes were written to <see cref="Free"/>.</summary>
+    /// <summary>Records that this many bytes were written to <see cref="FreeSpace"/>.</summary>
     public void Advance(int bytes) => _receivedBytes += bytes;
 
     /// <summary>
-    /// Completes when <see cref="Free"/> has space again. To be called when it has none, and the frame is not complete.
+    /// Completes when <see cref="FreeSpace"/> has space again. To be called when it has none, and the frame is not complete.
     /// </summary>
     public ValueTask EnsureCapacityAsync() => _reservedBytes == 0 ? AllocateBufferAsync() : GrowBufferAsync();
 
@@ -74,10 +74,10 @@ internal sealed class RequestFrame(
 
     private async ValueTask AllocateBufferAsync()
     {
-        var initialBytes = Math.Min(size, isTrusted ? TrustedSize : SmallestSize);
-        if (!memory.TryTakeOfPlenty(initialBytes))
+        var initialBytes = Math.Min(size, isTrusted ? MaxInitialBufferBytes : MinBufferBytes);
+        if (!memory.TryTakeIfHalfStaysFree(initialBytes))
         {
-            initialBytes = Math.Min(size, SmallestSize);
+            initialBytes = Math.Min(size, MinBufferBytes);
             if (waits)
             {
                 _isWaiting = true;

@@ -12,9 +12,9 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
 {
     /// <summary>Space for a few small requests. This is the only buffer of an idle connection.</summary>
     /// <remarks>Must not exceed a frame's smallest buffer, because the bytes are copied there in one step.</remarks>
-    public const int AheadBytes = RequestFrame.SmallestSize;
+    public const int ReadAheadBytes = RequestFrame.MinBufferBytes;
 
-    private readonly byte[] _readAheadBuffer = new byte[AheadBytes];
+    private readonly byte[] _readAheadBuffer = new byte[ReadAheadBytes];
     private int _bufferStart;
     private int _bufferEnd;
 
@@ -58,18 +58,18 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
     public async ValueTask<bool> FillAsync(RequestFrame frame)
     {
         await EnsureCapacityAsync(frame);
-        var bufferedBytes = Math.Min(_bufferEnd - _bufferStart, frame.Free.Length);
-        _readAheadBuffer.AsSpan(_bufferStart, bufferedBytes).CopyTo(frame.Free.Span);
+        var bufferedBytes = Math.Min(_bufferEnd - _bufferStart, frame.FreeSpace.Length);
+        _readAheadBuffer.AsSpan(_bufferStart, bufferedBytes).CopyTo(frame.FreeSpace.Span);
         frame.Advance(bufferedBytes);
         _bufferStart += bufferedBytes;
         while (!frame.IsComplete)
         {
-            if (frame.Free.IsEmpty)
+            if (frame.FreeSpace.IsEmpty)
             {
                 await EnsureCapacityAsync(frame);
             }
 
-            var read = await receive(frame.Free);
+            var read = await receive(frame.FreeSpace);
             onProgress();
             if (read == 0)
             {

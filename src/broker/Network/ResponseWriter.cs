@@ -73,7 +73,7 @@ internal sealed class ResponseWriter(
 
                 // Work that completes the next responses may already be queued on the event loop. Yield to let it run,
                 // so that those responses go out in the same send.
-                if (!_isClosed && EventLoop.OfThread is not null && IsNextResponsePending(responses))
+                if (!_isClosed && EventLoop.ForCurrentThread is not null && IsNextResponsePending(responses))
                 {
                     await Task.Yield();
                 }

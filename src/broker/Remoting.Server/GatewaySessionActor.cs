@@ -13,7 +13,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     /// <summary>
     /// How long a client may stall in the middle of a request while other requests are waiting for memory.
     /// </summary>
-    private static readonly TimeSpan WithholdingTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StalledRequestTimeout = TimeSpan.FromSeconds(10);
 
     private readonly string _id;
     private readonly IActorRef _client;
@@ -161,10 +161,10 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         {
             OnClientLost($"silent for {_settings.MaxSilence.TotalSeconds} s");
         }
-        else if (_services.Memory.IsShort && _session.Withholding > WithholdingTimeout)
+        else if (_services.Memory.IsShort && _session.StalledRequestTime > StalledRequestTimeout)
         {
             EndSession(
-                $"nothing came of the rest of a request for {WithholdingTimeout.TotalSeconds} s, and others wait for the memory that it takes");
+                $"nothing came of the rest of a request for {StalledRequestTimeout.TotalSeconds} s, and others wait for the memory that it takes");
         }
     }
 

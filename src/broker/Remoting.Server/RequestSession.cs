@@ -22,7 +22,7 @@ internal sealed class RequestSession
     private readonly OutgoingPieces _responses;
     private readonly RequestReader _requests;
     private readonly ThrottledRequests<(RequestContext Context, IRequestMessage? Request)> _throttled;
-    private readonly ByteBudget _memory;
+    private readonly ByteBudget _sessionBudget;
     private readonly SemaphoreSlim _requestSlots;
     private readonly CancellationTokenSource _closed = new();
     private readonly Channel<(RequestContext Context, IResponseMessage Message)> _readyResponses =
@@ -43,16 +43,16 @@ internal sealed class RequestSession
             _client,
             start: call => _ = RespondAsync(call.Context, call.Request),
             fail: (call, error) => _failed.TrySetResult(DescribeFailure(error, call.Context)));
-        _memory = new ByteBudget(services.Limits.MaxInFlightBytesPerConnection);
+        _sessionBudget = new ByteBudget(services.Limits.MaxInFlightBytesPerConnection);
         _requestSlots = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
     }
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
-    public TimeSpan Withholding
+    public TimeSpan StalledRequestTime
     {
         get
         {
-            if (_incomingFrame is not { IsWaiting: false })
+            if (_incomingFrame is not { IsWaitingForMemory: false })
             {
                 return TimeSpan.Zero;
             }
@@ -113,8 +113,8 @@ internal sealed class RequestSession
 
             var waitsForMemory = RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
             await _requestSlots.WaitAsync();
-            await _memory.AcquireAsync(size);
-            var frame = new RequestFrame(size, _memory, _services.Memory, waitsForMemory);
+            await _sessionBudget.AcquireAsync(size);
+            var frame = new RequestFrame(size, _sessionBudget, _services.Memory, waitsForMemory);
             var started = false;
             try
             {

@@ -13,7 +13,7 @@ namespace Milena.Replication;
 /// </remarks>
 public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeouts)
 {
-    private const long InTouch = long.MinValue;
+    private const long NotMissing = long.MinValue;
     private const long Never = long.MinValue;
 
     /// <summary>
@@ -23,7 +23,7 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
     private readonly TimeSpan _window =
         TimeSpan.FromTicks(Math.Min(timeouts.QuorumRequest.Ticks, timeouts.ControllerContact.Ticks));
 
-    private long _missingSince = InTouch;
+    private long _missingSince = NotMissing;
     private long _reportedAt = Never;
     private long _inContactSince = Never;
     private long _lastContactAt = Never;
@@ -81,12 +81,12 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         var previousReportAt = Interlocked.Exchange(ref _reportedAt, now);
         if (!hasLeaderContact)
         {
-            Interlocked.CompareExchange(ref _missingSince, now, InTouch);
+            Interlocked.CompareExchange(ref _missingSince, now, NotMissing);
             Volatile.Write(ref _inContactSince, Never);
             return;
         }
 
-        Volatile.Write(ref _missingSince, InTouch);
+        Volatile.Write(ref _missingSince, NotMissing);
         var hasStalled = previousReportAt != Never && time.GetElapsedTime(previousReportAt, now) > _window;
         if (hasStalled || Volatile.Read(ref _inContactSince) == Never)
         {
@@ -134,7 +134,7 @@ public sealed class ControllerContact(TimeProvider time, FailureTimeouts timeout
         get
         {
             var since = Volatile.Read(ref _missingSince);
-            return since is not InTouch && time.GetElapsedTime(since) > timeouts.ControllerContact;
+            return since is not NotMissing && time.GetElapsedTime(since) > timeouts.ControllerContact;
         }
     }
 

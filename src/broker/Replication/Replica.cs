@@ -20,7 +20,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Leadership _leadership = Leadership.None;
     private bool _waitsForDiskSpace;
-    private bool _waitsForStore;
+    private bool _waitsForTieredStorage;
     private bool _isActive;
     private TieredPartition? _tier;
     private KeyValuePair<int, FollowerProgress>[] _followers = [];
@@ -105,10 +105,10 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// True while this broker should lead but has no records, perhaps because its disk was replaced. It waits to learn
     /// from tiered storage at which offset the partition continues.
     /// </summary>
-    internal bool WaitsForStore
+    internal bool WaitsForTieredStorage
     {
-        get => Volatile.Read(ref _waitsForStore);
-        set => Volatile.Write(ref _waitsForStore, value);
+        get => Volatile.Read(ref _waitsForTieredStorage);
+        set => Volatile.Write(ref _waitsForTieredStorage, value);
     }
 
     /// <summary>
@@ -167,7 +167,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// Retention may delete local records below this offset. With tiered storage, followers delete only what their
     /// leader has deleted.
     /// </summary>
-    internal long DeletableTo
+    internal long DeletableEndOffset
     {
         get
         {
@@ -177,7 +177,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
             }
 
             var highWatermark = HighWatermark;
-            var tierLimit = Tier is { IsStale: false } tier ? tier.DeletableTo(Log) : 0;
+            var tierLimit = Tier is { IsStale: false } tier ? tier.GetDeletableEndOffset(Log) : 0;
             return Math.Min(highWatermark, tierLimit);
         }
     }

@@ -244,8 +244,8 @@ public sealed class ReplicaHost : IDisposable
     /// </remarks>
     internal void ApplyBrokerSettings(MetadataImage image)
     {
-        LeaderThrottle.Follow(image, _configs);
-        FollowerThrottle.Follow(image, _configs);
+        LeaderThrottle.ApplySettings(image, _configs);
+        FollowerThrottle.ApplySettings(image, _configs);
         Moves.Quota.BytesPerSecond =
             long.Parse(
                 _configs.BrokerValue(image, "replica.alter.log.dirs.io.max.bytes.per.second")!,

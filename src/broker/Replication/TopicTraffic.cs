@@ -100,7 +100,7 @@ public sealed class BrokerTraffic
     }
 
     /// <summary>Forgets topics that are deleted, so that the table does not grow for ever.</summary>
-    public void Keep(Func<string, bool> exists)
+    public void RemoveDeletedTopics(Func<string, bool> exists)
     {
         foreach (var name in _topics.Keys.Where(name => !exists(name)))
         {

@@ -103,6 +103,6 @@ public sealed class AppendRun : IDisposable
             return header.ProducerEpoch == expected.Epoch && header.BaseSequence == expected.Sequence;
         }
 
-        return _appender.IsNextOfProducer(header);
+        return _appender.IsNextInProducerSequence(header);
     }
 }

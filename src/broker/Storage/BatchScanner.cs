@@ -24,7 +24,7 @@ internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byt
     public int Position { get; private set; } = position;
 
     /// <summary>The position after the current batch.</summary>
-    public readonly int Next => _nextPosition;
+    public readonly int NextPosition => _nextPosition;
     public bool Damaged { get; private set; }
 
     public bool MoveNext()

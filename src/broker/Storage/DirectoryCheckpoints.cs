@@ -30,15 +30,15 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         _logStartOffsets.GetOffset(partition),
         _highWatermarks.GetOffset(partition),
         _cleanedOffsets.GetOffset(partition),
-        _recoveryPoints.IsLost)
+        _recoveryPoints.IsMissingOrDamaged)
     {
         IsReplica = true,
         IsForeign = !_recoveryPoints.HadChecksum && !_highWatermarks.HadChecksum,
-        LogStartIsLost = _logStartOffsets.IsLost && _highWatermarks.HadChecksum,
+        LogStartIsLost = _logStartOffsets.IsMissingOrDamaged && _highWatermarks.HadChecksum,
     };
 
     /// <summary>The offset up to which each partition had durable or committed records, as last written.</summary>
-    public IEnumerable<KeyValuePair<TopicPartition, long>> KnownEnds =>
+    public IEnumerable<KeyValuePair<TopicPartition, long>> KnownEndOffsets =>
         _recoveryPoints.Offsets.Concat(_highWatermarks.Offsets)
             .AggregateBy(entry => entry.Key, 0L, (end, entry) => Math.Max(end, entry.Value));
 
@@ -50,7 +50,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     {
         lock (_writeLock)
         {
-            if (_recoveryPoints.IsLost)
+            if (_recoveryPoints.IsMissingOrDamaged)
             {
                 WriteRecoveryPoints();
             }
@@ -254,7 +254,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         }
 
         /// <summary>The file is missing or damaged.</summary>
-        public bool IsLost => _writtenOffsets is null;
+        public bool IsMissingOrDamaged => _writtenOffsets is null;
 
         public bool HadChecksum => _file.HasChecksum;
 

@@ -46,7 +46,7 @@ internal static class EarlierBatches
             {
                 ref readonly var header = ref scanner.Header;
                 if (header.IsControl
-                    || producers.IsForeign(header)
+                    || producers.IsFromAnotherCluster(header)
                     || !batchesByProducer.TryGetValue(header.ProducerId, out var batches))
                 {
                     continue;

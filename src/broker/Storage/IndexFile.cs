@@ -99,7 +99,7 @@ internal sealed class IndexFile(
     public void Append(ReadOnlySpan<byte> entry)
     {
         var tail = _tail;
-        var position = (tail.Count - tail.First) * entryBytes;
+        var position = (tail.Count - tail.FirstIndex) * entryBytes;
         if (position == tail.Entries.Length)
         {
             position = EnsureCapacity(ref tail);
@@ -119,9 +119,9 @@ internal sealed class IndexFile(
         lock (_persistLock)
         {
             // New entries go to a new array, so that a reader can finish with the old one.
-            if (count > _tail.First)
+            if (count > _tail.FirstIndex)
             {
-                _tail = CopyTail(_tail, _tail.First, count, capacity: count - _tail.First);
+                _tail = CopyTail(_tail, _tail.FirstIndex, count, capacity: count - _tail.FirstIndex);
             }
             else
             {
@@ -149,8 +149,8 @@ internal sealed class IndexFile(
     public int Read(int index, Span<byte> entries)
     {
         var tail = _tail;
-        var isInFile = index < tail.First;
-        var endIndex = isInFile ? tail.First : tail.Count;
+        var isInFile = index < tail.FirstIndex;
+        var endIndex = isInFile ? tail.FirstIndex : tail.Count;
         var count = Math.Min(entries.Length / entryBytes, endIndex - index);
         if (count <= 0)
         {
@@ -164,7 +164,7 @@ internal sealed class IndexFile(
         }
         else
         {
-            tail.Entries.AsSpan((index - tail.First) * entryBytes, destination.Length).CopyTo(destination);
+            tail.Entries.AsSpan((index - tail.FirstIndex) * entryBytes, destination.Length).CopyTo(destination);
         }
 
         return count;
@@ -199,13 +199,13 @@ internal sealed class IndexFile(
     public int Floor(long key, Span<byte> entry)
     {
         var tail = _tail;
-        var found = FindFloorInBlock(tail.Entries.AsSpan(0, (tail.Count - tail.First) * entryBytes), key, entry);
+        var found = FindFloorInBlock(tail.Entries.AsSpan(0, (tail.Count - tail.FirstIndex) * entryBytes), key, entry);
         if (found >= 0)
         {
-            return tail.First + found;
+            return tail.FirstIndex + found;
         }
 
-        if (tail.First == 0)
+        if (tail.FirstIndex == 0)
         {
             return -1;
         }
@@ -213,7 +213,7 @@ internal sealed class IndexFile(
         var file = _file.Hold();
         try
         {
-            return FindFloorInFile(file, tail.First, key, entry);
+            return FindFloorInFile(file, tail.FirstIndex, key, entry);
         }
         finally
         {
@@ -260,7 +260,7 @@ internal sealed class IndexFile(
                 }
 
                 _mayHaveTornEnd = true;
-                var newEntriesStart = (_persistedCount - tail.First) * entryBytes;
+                var newEntriesStart = (_persistedCount - tail.FirstIndex) * entryBytes;
                 var newEntries = tail.Entries.AsSpan(newEntriesStart, (count - _persistedCount) * entryBytes);
                 _file.Write((long)_persistedCount * entryBytes, newEntries);
                 _mayHaveTornEnd = false;
@@ -308,8 +308,8 @@ internal sealed class IndexFile(
             throw new InvalidOperationException($"The index '{Path}' is sealed.");
         }
 
-        var entriesInMemory = tail.Count - tail.First;
-        var first = tail.First;
+        var entriesInMemory = tail.Count - tail.FirstIndex;
+        var first = tail.FirstIndex;
         if (entriesInMemory >= _maxEntriesInMemory)
         {
             Persist(sync: false, endsRebuild: false);
@@ -326,7 +326,7 @@ internal sealed class IndexFile(
     private Tail CopyTail(Tail tail, int first, int count, int capacity)
     {
         var entries = new byte[capacity * entryBytes];
-        tail.Entries.AsSpan((first - tail.First) * entryBytes, (count - first) * entryBytes).CopyTo(entries);
+        tail.Entries.AsSpan((first - tail.FirstIndex) * entryBytes, (count - first) * entryBytes).CopyTo(entries);
         return new Tail(first, entries, count);
     }
 
@@ -415,7 +415,7 @@ internal sealed class IndexFile(
         /// </summary>
         public volatile int Count = count;
 
-        public int First => first;
+        public int FirstIndex => first;
         public byte[] Entries => entries;
 
         public static Tail CreateSealed(int count) => new(count, [], count);

@@ -121,7 +121,7 @@ public sealed partial class Log : IDisposable
     internal CompactionState Compaction { get; }
     internal DamageDetector DamageDetector { get; }
     internal bool HasStartToCheckpoint => LogStartOffset > 0 || Volatile.Read(ref _checkpointedStartOffset) > 0;
-    internal int Repairs => _repair.Count;
+    internal int RepairCount => _repair.Count;
 
     // Identity, settings and closing
 
@@ -133,7 +133,7 @@ public sealed partial class Log : IDisposable
     });
 
     /// <summary>Like <see cref="WriteTopicId"/> for a new log, whose first flush does the syncs.</summary>
-    internal void BindNew(Guid topicId, TopicIdFile ids) => _folder.GuardWrite(() =>
+    internal void BindNewLogToTopic(Guid topicId, TopicIdFile ids) => _folder.GuardWrite(() =>
     {
         if (TopicId is { } boundTopicId && boundTopicId != topicId)
         {
@@ -368,7 +368,7 @@ public sealed partial class Log : IDisposable
     /// reads such a log completely.
     /// </remarks>
     /// <param name="appended">Bytes appended since the last call.</param>
-    public void EvictFollowed(int appended) => _evictor.OnAppended(appended);
+    public void EvictReplicatedBytes(int appended) => _evictor.OnAppended(appended);
 
     // Producers
 
@@ -380,7 +380,7 @@ public sealed partial class Log : IDisposable
     /// <summary>
     /// Whether the batch is a duplicate, judged by its producer's sequence numbers. Only the log's writer may call it.
     /// </summary>
-    public bool HasAlready(ReadOnlySpan<byte> batch) =>
+    public bool IsDuplicateBatch(ReadOnlySpan<byte> batch) =>
         RecordBatchHeader.TryRead(batch, out var header) == ErrorCode.None
         && _producers.States.Producers.TryGetValue(header.ProducerId, out var producer)
         && producer.TryFindDuplicate(header, out _);

@@ -14,7 +14,7 @@ internal sealed class LogAppender(
     LogReader reader)
 {
     /// <summary>The disk space for a roll: one or two blocks for each index and each small file that it writes.</summary>
-    private const int RollBytes = 32 << 10;
+    private const int BytesNeededForRoll = 32 << 10;
 
     private long _rollJitterMs = ChooseRollJitterMs(folder);
 
@@ -83,7 +83,7 @@ internal sealed class LogAppender(
         return stamped;
     }
 
-    public bool IsNextOfProducer(in RecordBatchHeader header) =>
+    public bool IsNextInProducerSequence(in RecordBatchHeader header) =>
         producers.States.ValidateBatch(header, AppendOrigin.Client, marker: null, Log.AnyTransaction, out _, out _)
         == ErrorCode.None;
 
@@ -157,7 +157,7 @@ internal sealed class LogAppender(
             return;
         }
 
-        folder.CheckResources(RollBytes + (producers.States.Count * ProducerSnapshot.EntryBytes));
+        folder.CheckResources(BytesNeededForRoll + (producers.States.Count * ProducerSnapshot.EntryBytes));
         previous.Seal(trim: folder.Settings.Preallocate);
         producers.States.EndOffset = baseOffset;
         producers.WriteSnapshot(sync: false);

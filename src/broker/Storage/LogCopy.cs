@@ -17,7 +17,7 @@ public sealed class LogCopy(Log source, Log target)
     public long Lag => Math.Max(0, source.LogEndOffset - Math.Max(target.LogEndOffset, source.LogStartOffset));
 
     /// <summary>How much was copied, in bytes.</summary>
-    public long Copied { get; private set; }
+    public long CopiedBytes { get; private set; }
 
     /// <summary>
     /// Whether <paramref name="other"/> holds every record of <paramref name="log"/>, apart from those below its own
@@ -44,7 +44,7 @@ public sealed class LogCopy(Log source, Log target)
     /// <returns>False when there is nothing more to copy now.</returns>
     /// <exception cref="InvalidDataException">A batch of the source is damaged.</exception>
     /// <exception cref="ObjectDisposedException">The source was closed.</exception>
-    public bool Step(int maxBytes)
+    public bool CopyNextBatches(int maxBytes)
     {
         var truncations = source.Segments.Truncations;
         var wasTruncated = TruncateDivergentRecords();
@@ -100,11 +100,11 @@ public sealed class LogCopy(Log source, Log target)
 
     /// <summary>Copies all remaining records. The source must not be written meanwhile.</summary>
     /// <exception cref="InvalidDataException">
-    /// As for <see cref="Step"/>; or the end of the source cannot be reached.
+    /// As for <see cref="CopyNextBatches"/>; or the end of the source cannot be reached.
     /// </exception>
     public void Finish(int maxBytes)
     {
-        while (Step(maxBytes))
+        while (CopyNextBatches(maxBytes))
         {
         }
         if (target.LogEndOffset != source.LogEndOffset)
@@ -137,7 +137,7 @@ public sealed class LogCopy(Log source, Log target)
                 throw new InvalidDataException(result.Message);
             }
 
-            Copied += bytesRead;
+            CopiedBytes += bytesRead;
             return true;
         }
         finally

@@ -154,7 +154,7 @@ public sealed partial class LogDirectory : IDisposable
     /// Writes the broker's new epoch into the clean-shutdown marker, if the marker exists. A process that ends before
     /// it has loaded its logs has lost nothing, and the next process needs this epoch to prove that to the controller.
     /// </summary>
-    public void Registered(long brokerEpoch) => GuardDiskAccess(() =>
+    public void RecordBrokerEpoch(long brokerEpoch) => GuardDiskAccess(() =>
     {
         if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile)))
         {
@@ -204,7 +204,7 @@ public sealed partial class LogDirectory : IDisposable
             _folders.DeleteMarked(folder);
         }
 
-        MissingLogs = _checkpoints.KnownEnds.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
+        MissingLogs = _checkpoints.KnownEndOffsets.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
         RecoverLogs(scan.Partitions, settings, threads);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat
         // new records at those offsets as durable, committed or compacted.
@@ -288,7 +288,7 @@ public sealed partial class LogDirectory : IDisposable
     {
         try
         {
-            log.BindNew(topicId, _topicIds);
+            log.BindNewLogToTopic(topicId, _topicIds);
         }
         catch (LogIOException error)
         {
@@ -351,7 +351,7 @@ public sealed partial class LogDirectory : IDisposable
     public void PersistLogStart(Log log) => GuardDiskAccess(() => _checkpoints.PersistStart(log));
 
     /// <inheritdoc cref="DirectoryCheckpoints.PersistCleanedOffsets"/>
-    internal void KeepCleaned() => GuardDiskAccess(_checkpoints.PersistCleanedOffsets);
+    internal void PersistCleanedOffsets() => GuardDiskAccess(_checkpoints.PersistCleanedOffsets);
 
     /// <summary>
     /// Closes every log, writes the checkpoints and the clean-shutdown marker if no log has failed, and unlocks the

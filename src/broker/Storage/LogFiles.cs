@@ -66,13 +66,13 @@ public static class LogFiles
 
     /// <summary>
     /// The folder of a future replica. The name is never shortened, because the partition is parsed from it: see
-    /// <see cref="HasFutureFolder"/>.
+    /// <see cref="CanNameFutureFolder"/>.
     /// </summary>
     public static string FutureFolder(TopicPartition topicPartition, Guid unique) =>
         $"{topicPartition}.{unique:N}{FutureFolderSuffix}";
 
     /// <summary>Whether the partition's name is short enough for the name of a future folder.</summary>
-    public static bool HasFutureFolder(TopicPartition topicPartition) =>
+    public static bool CanNameFutureFolder(TopicPartition topicPartition) =>
         FutureFolder(topicPartition, Guid.Empty).Length <= MaxFolderName;
 
     /// <summary>

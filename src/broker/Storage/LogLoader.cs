@@ -84,7 +84,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
         FindSegments(files);
         var logEndOffset = RecoverSegments();
-        SuspectShortenedSegments();
+        MarkShortenedSegmentsAsSuspect();
         var hasRestoredFiles = MarkRestoredSegmentsForRewrite();
 
         var logStartOffset = RecoverLogStartOffset(areEpochsIntact);
@@ -289,7 +289,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// Marks the segments that are shorter than the summary says, or whose successor is gone, so that they are checked
     /// at once.
     /// </summary>
-    private void SuspectShortenedSegments()
+    private void MarkShortenedSegmentsAsSuspect()
     {
         var index = 0;
         foreach (var summary in _summary?.Segments ?? [])
@@ -775,7 +775,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
         while (true)
         {
-            var position = reader.Next;
+            var position = reader.NextPosition;
             endOffset = reader.NextOffset;
             if (reader.MoveNext())
             {
@@ -910,7 +910,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Saves durable or intact committed batches before they are cut off: they may be the last copy.</summary>
     private void CopyTailToDamagedFile(Segment segment, int position, long offset)
     {
-        DamagedFiles.Keep(_disk, segment, position, offset);
+        DamagedFiles.SaveCopyOfTail(_disk, segment, position, offset);
         _expectedEndOffset = recovery.HighWatermark;
     }
 
@@ -958,7 +958,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             };
             if (keepsFiles && segment.Size > 0)
             {
-                DamagedFiles.Keep(_disk, segment);
+                DamagedFiles.SetSegmentAside(_disk, segment);
                 _expectedEndOffset = recovery.HighWatermark;
             }
             segment.MarkForDeletion();

@@ -337,7 +337,7 @@ internal sealed class LogReader(
         }
 
         var length = VerifyAndMeasureSlice(reader, bounds, range, ref info);
-        positions.Add(reader.NextOffset, reader.Next);
+        positions.Add(reader.NextOffset, reader.NextPosition);
 
         // Only the first slice of a response keeps its buffer. That bounds the memory that a slow consumer of many
         // partitions holds.
@@ -387,14 +387,14 @@ internal sealed class LogReader(
                 break;
             }
 
-            if (reader.TryPeek(out next) && (long)reader.Next - start + next.SizeInBytes > range.MaxBytes)
+            if (reader.TryPeek(out next) && (long)reader.NextPosition - start + next.SizeInBytes > range.MaxBytes)
             {
                 if (!range.MayCutLastBatch)
                 {
                     break;
                 }
 
-                return Math.Max(range.MaxBytes, reader.Next - start);
+                return Math.Max(range.MaxBytes, reader.NextPosition - start);
             }
             if (!reader.MoveNext())
             {
@@ -406,7 +406,7 @@ internal sealed class LogReader(
             damage.MarkSuspectIfDamageIsNew(bounds.Segment, reader);
             info = info with { EndsAtDamage = true };
         }
-        return reader.Next - start;
+        return reader.NextPosition - start;
     }
 
     /// <param name="MaxOffset">Exclusive.</param>

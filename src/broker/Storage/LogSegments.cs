@@ -164,7 +164,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     }
 
     /// <summary>Whether these are consecutive sealed segments of the log.</summary>
-    public bool HasSealed(ReadOnlySpan<Segment> run)
+    public bool ContainsSealedSegments(ReadOnlySpan<Segment> run)
     {
         var index = Array.IndexOf(_segments, run[0]);
         return index >= 0

@@ -1,7 +1,7 @@
 namespace Milena.Storage;
 
 /// <summary>
-/// Drops the older bytes of a follower's log from the page cache: see <see cref="Log.EvictFollowed"/>.
+/// Drops the older bytes of a follower's log from the page cache: see <see cref="Log.EvictReplicatedBytes"/>.
 /// </summary>
 internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
 {

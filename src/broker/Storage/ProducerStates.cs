@@ -180,7 +180,7 @@ internal sealed class ProducerStates
 
         lock (_lock)
         {
-            if (IsForeign(header))
+            if (IsFromAnotherCluster(header))
             {
                 return TrackForeignBatch(header, marker);
             }
@@ -189,7 +189,7 @@ internal sealed class ProducerStates
         }
     }
 
-    public bool IsForeign(in RecordBatchHeader header) => OwnFromEpoch > 0 && header.LeaderEpoch < OwnFromEpoch;
+    public bool IsFromAnotherCluster(in RecordBatchHeader header) => OwnFromEpoch > 0 && header.LeaderEpoch < OwnFromEpoch;
 
     /// <summary>The last batch of each producer, which the cleaner must keep.</summary>
     public Dictionary<long, LastBatch> LastBatches()

@@ -252,7 +252,7 @@ internal sealed class Segment
             header = scanner.Header;
             return true;
         }
-        position = scanner.Next;
+        position = scanner.NextPosition;
         header = default;
         return false;
     }

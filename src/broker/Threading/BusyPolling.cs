@@ -11,7 +11,7 @@ internal sealed class BusyPolling(Epoll epoll)
     private const int MaxBackoffWaits = 256;
     private const int BackoffFactor = 4;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMicroseconds(50);
+    private static readonly TimeSpan MaxPollingTime = TimeSpan.FromMicroseconds(50);
 
     private int _backoffWaits;
     private int _waitsUntilPolling;
@@ -33,7 +33,7 @@ internal sealed class BusyPolling(Epoll epoll)
         }
 
         var startedAt = Stopwatch.GetTimestamp();
-        while (count == 0 && Stopwatch.GetElapsedTime(startedAt) < Timeout)
+        while (count == 0 && Stopwatch.GetElapsedTime(startedAt) < MaxPollingTime)
         {
             count = epoll.Wait(blocks: false);
         }

@@ -45,7 +45,7 @@ public static unsafe partial class CachedFile
     }
 
     /// <summary>Estimates whether a range is in the page cache, by probing one byte of each block.</summary>
-    public static bool Holds(SafeFileHandle file, long position, int length)
+    public static bool IsRangeCached(SafeFileHandle file, long position, int length)
     {
         Span<byte> probe = stackalloc byte[1];
         for (var offset = 0; offset < length; offset += ReadAheadBlockBytes)

@@ -18,7 +18,7 @@ public sealed class EventLoop : SynchronizationContext
     private static int _nextIndex;
 
     [ThreadStatic]
-    private static Turn _turnOfThread;
+    private static Turn _currentThreadTurn;
 
     private readonly Epoll _epoll = new();
     private readonly BusyPolling _polling;
@@ -38,7 +38,7 @@ public sealed class EventLoop : SynchronizationContext
     public static bool IsSupported => Epoll.IsSupported;
 
     /// <summary>The loop whose work item this thread runs; null on other threads.</summary>
-    public static EventLoop? OfThread => _turnOfThread.Loop;
+    public static EventLoop? ForCurrentThread => _currentThreadTurn.Loop;
 
     internal Turn CurrentTurn => new(this, Volatile.Read(ref _turnNumber));
 
@@ -57,7 +57,7 @@ public sealed class EventLoop : SynchronizationContext
     /// <summary>Hands the current thread's loop, if any, to another thread. Call this before blocking.</summary>
     public static void HandOff()
     {
-        var turn = _turnOfThread;
+        var turn = _currentThreadTurn;
         var ownsLoop = turn.Loop is not null && turn.Loop.CurrentTurn == turn;
         if (ownsLoop && LoopThreads.HasCapacity)
         {
@@ -121,13 +121,13 @@ public sealed class EventLoop : SynchronizationContext
 
             turnNumber = Interlocked.Increment(ref _turnNumber);
             LoopWatchdog.Resume();
-            _turnOfThread = new Turn(this, turnNumber);
+            _currentThreadTurn = new Turn(this, turnNumber);
             SetSynchronizationContext(item.HasContext ? this : null);
             item.Callback(item.State);
             ExecutionContext.Restore(emptyContext);
         }
 
-        _turnOfThread = default;
+        _currentThreadTurn = default;
         SetSynchronizationContext(null);
     }
 

@@ -60,7 +60,7 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
     }
 
     /// <summary>Whether the value is cached or being read. Starts no read.</summary>
-    public bool IsKnown(string key)
+    public bool IsCachedOrLoading(string key)
     {
         lock (_gate)
         {

@@ -79,7 +79,7 @@ public sealed class TierMap
     /// The lowest offset from which the store has all records up to <paramref name="localStart"/>, the start of the
     /// local log.
     /// </summary>
-    public long StartBelow(long localStart)
+    public long FindContiguousStartOffset(long localStart)
     {
         var index = FindFirstPartEndingAfter(_parts, localStart - 1);
         var reachesLocalLog = index < _parts.Length && _parts[index].From < localStart;

@@ -18,7 +18,7 @@ public readonly record struct TierRecords(
 
 public sealed partial class TieredPartition
 {
-    private const int ChunksAhead = 4;
+    private const int PrefetchChunkCount = 4;
 
     /// <summary>The size of the first read of an index, which is enough for most.</summary>
     private const int IndexBytes = 64 << 10;
@@ -31,7 +31,7 @@ public sealed partial class TieredPartition
     public TierRecords? Read(long offset, long localStart, int maxBytes, bool atLeastOneBatch)
     {
         var map = Map;
-        if (offset < map.StartBelow(localStart))
+        if (offset < map.FindContiguousStartOffset(localStart))
         {
             return null;
         }
@@ -119,7 +119,7 @@ public sealed partial class TieredPartition
     private IEnumerable<TierPart> GetReadableParts(long localStart)
     {
         var map = Map;
-        var start = map.StartBelow(localStart);
+        var start = map.FindContiguousStartOffset(localStart);
         return map.Parts.Where(part => part.From >= start && part.From < localStart);
     }
 
@@ -198,10 +198,10 @@ public sealed partial class TieredPartition
     /// </summary>
     private void PrefetchChunks(TierObject tierObject, TierIndex index, int chunkIndex)
     {
-        var isSequentialRead = chunkIndex > 0 && _context.Cache.IsKnown(GetChunkCacheKey(tierObject, chunkIndex - 1));
-        var count = isSequentialRead ? ChunksAhead : 1;
+        var isSequentialRead = chunkIndex > 0 && _context.Cache.IsCachedOrLoading(GetChunkCacheKey(tierObject, chunkIndex - 1));
+        var count = isSequentialRead ? PrefetchChunkCount : 1;
         var firstMissing = chunkIndex + 1;
-        while (firstMissing <= chunkIndex + count && _context.Cache.IsKnown(GetChunkCacheKey(tierObject, firstMissing)))
+        while (firstMissing <= chunkIndex + count && _context.Cache.IsCachedOrLoading(GetChunkCacheKey(tierObject, firstMissing)))
         {
             firstMissing++;
         }

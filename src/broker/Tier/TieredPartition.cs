@@ -109,13 +109,13 @@ public sealed partial class TieredPartition
 
     /// <summary>Marks the records below an offset as deleted, for everyone who lists the store from now on.</summary>
     /// <param name="start">The local log must already start at its offset or above.</param>
-    public static Task MarkAsync(
+    public static Task WriteStartMarkAsync(
         TierContext context, Guid topicId, int partition, TierStart start, CancellationToken cancellation) =>
         context.Store.PutAsync(
             start.Name(TierObject.FolderOf(topicId, partition)), new MemoryStream([0], writable: false), cancellation);
 
     /// <summary>Whether the store had this mark, or one that covers it, when it was listed.</summary>
-    public bool Knows(TierStart start) => start.Offset == 0 || Array.Exists(_startMarks, known => known.Covers(start));
+    public bool HasStartMark(TierStart start) => start.Offset == 0 || Array.Exists(_startMarks, known => known.Covers(start));
 
     /// <summary>
     /// Sets <see cref="IsStale"/>. Retention then deletes no local segment, because the next listing may show that the
@@ -126,14 +126,14 @@ public sealed partial class TieredPartition
     /// <summary>
     /// The first offset of the partition: in the store, or in the local log if the store has nothing before it.
     /// </summary>
-    public long StartOffset(long localStart) => Map.StartBelow(localStart);
+    public long StartOffset(long localStart) => Map.FindContiguousStartOffset(localStart);
 
     /// <summary>Retention may delete local records below this offset.</summary>
     /// <remarks>
     /// While copying is disabled, records without a copy may be deleted too, but only after the older records in the
     /// store have expired. Otherwise the resulting offset gap would make those older records unreachable.
     /// </remarks>
-    public long DeletableTo(Log log)
+    public long GetDeletableEndOffset(Log log)
     {
         if (!log.Settings.RemoteLogCopyDisable)
         {

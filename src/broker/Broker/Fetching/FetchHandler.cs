@@ -22,7 +22,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     private const short NodeEndpointsVersion = 16;
     private const sbyte ReadCommittedLevel = 1;
 
-    private readonly bool _selectsByRack = !string.IsNullOrEmpty(broker.Settings.Find("replica.selector.class"));
+    private readonly bool _isRackAwareFetchEnabled = !string.IsNullOrEmpty(broker.Settings.Find("replica.selector.class"));
     private readonly FetchReader _reader = new(broker);
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FetchRequest request)
@@ -86,7 +86,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
     {
         var maxBytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
         var anyReplica = context.ApiVersion >= AnyReplicaVersion;
-        var prefersRack = anyReplica && request.RackId.Length > 0 && _selectsByRack;
+        var prefersRack = anyReplica && request.RackId.Length > 0 && _isRackAwareFetchEnabled;
         var isReadCommitted = request.IsolationLevel == ReadCommittedLevel;
         return new FetchLimits(context, Math.Min(request.MinBytes, maxBytes), maxBytes, isReadCommitted, follower)
         {
@@ -131,7 +131,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             return _reader.Read(scope.Partitions, limits, attempt.IsFirst);
         }
 
-        var mayWaitWithRecords = limits.MinBytes > 1 || plan.Ready is { Gathering.WouldPause: true };
+        var mayWaitWithRecords = limits.MinBytes > 1 || plan.Ready is { Linger.WouldPause: true };
         var result = _reader.Read(scope.Partitions, limits with { OnlyMeasures = mayWaitWithRecords }, attempt.IsFirst);
         wait = ComputeNextWait(plan, limits, result, attempt);
         if (wait.IsOver && result.HasUnreadRecords)
@@ -174,7 +174,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         // thousands of partitions one at a time interrupts its fetch for each of them.
         if (attempt.IsHurried || IsSatisfied(plan, limits, result))
         {
-            waitTime = plan.Ready?.Gathering.Left(result, out endsOnChange) ?? TimeSpan.Zero;
+            waitTime = plan.Ready?.Linger.GetRemainingDelay(result, out endsOnChange) ?? TimeSpan.Zero;
         }
 
         // Wake up early if the replication throttle expires sooner. A linger delay is not shortened, because a response
@@ -247,13 +247,13 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             }
         }
 
-        plan.Ready?.Gathering.OnResponse(result.Bytes);
+        plan.Ready?.Linger.OnResponse(result.Bytes);
         if (plan is { Incremental: true, Ready: null } && result.Bytes > 0)
         {
             var servedPartitions = result.Partitions
                 .Where(read => !read.Data.Records.IsEmpty)
                 .Select(read => read.State);
-            sessions.ServedRecords(plan.SessionId, servedPartitions);
+            sessions.MoveServedPartitionsToEnd(plan.SessionId, servedPartitions);
         }
 
         return response;

@@ -43,18 +43,18 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     /// <summary>The exponent of the largest power of two that fits an <see cref="int"/>.</summary>
     private const int MaxBackoffExponent = 30;
 
-    private long _lastResponse = time.GetTimestamp();
+    private long _lastResponseTimestamp = time.GetTimestamp();
     private long _bytesBeforePause;
     private int _uselessPauses;
     private int _pausesToSkip;
 
     /// <summary>Whether a fetch that finds a few records now would wait for more.</summary>
-    internal bool WouldPause => _pausesToSkip == 0 && pause - time.GetElapsedTime(_lastResponse) >= TimerResolution;
+    internal bool WouldPause => _pausesToSkip == 0 && pause - time.GetElapsedTime(_lastResponseTimestamp) >= TimerResolution;
 
     /// <param name="found">The result that would be sent now.</param>
     /// <param name="wakes">True if new data ends the wait.</param>
     /// <returns>How long the fetch should wait for more; zero to respond now.</returns>
-    public TimeSpan Left(FetchReadResult found, out bool wakes)
+    public TimeSpan GetRemainingDelay(FetchReadResult found, out bool wakes)
     {
         wakes = found.Bytes == 0;
         var isUrgent = found.HasErrors || found.Bytes >= LargeResponseBytes;
@@ -65,7 +65,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
         }
 
         var fullPause = wakes ? 2 * pause : pause;
-        var remaining = fullPause - time.GetElapsedTime(_lastResponse);
+        var remaining = fullPause - time.GetElapsedTime(_lastResponseTimestamp);
         if (remaining < TimerResolution)
         {
             return TimeSpan.Zero;
@@ -78,7 +78,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
     /// <summary>Records that a response of this size is sent, and updates the backoff.</summary>
     public void OnResponse(long bytes)
     {
-        _lastResponse = time.GetTimestamp();
+        _lastResponseTimestamp = time.GetTimestamp();
         if (_bytesBeforePause > 0)
         {
             UpdateBackoff(wasPauseUseful: bytes > _bytesBeforePause);

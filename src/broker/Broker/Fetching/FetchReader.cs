@@ -50,7 +50,7 @@ public sealed class FetchReader(BrokerContext broker)
     }
 
     /// <summary>The readable local replicas of the partitions. Only these can wake a waiting fetch.</summary>
-    public List<Replica> ReplicasOf(IEnumerable<FetchPartitionState> partitions, in FetchLimits limits)
+    public List<Replica> GetReadableReplicas(IEnumerable<FetchPartitionState> partitions, in FetchLimits limits)
     {
         var replicas = new List<Replica>();
         foreach (var state in partitions)

@@ -35,7 +35,7 @@ internal sealed class NamedPartitions(
 
     public void Subscribe()
     {
-        _replicas = reader.ReplicasOf(partitions, limits);
+        _replicas = reader.GetReadableReplicas(partitions, limits);
         foreach (var replica in _replicas)
         {
             replica.Waiters.Add(Changed);

@@ -229,7 +229,7 @@ public sealed class FetchSession(int id, bool usesTopicIds, int? follower, long 
     /// <summary>
     /// Moves a partition that just returned records to the end of the order, so that it does not starve the others.
     /// </summary>
-    public void ServedRecords(FetchPartitionState partition)
+    public void MoveToEnd(FetchPartitionState partition)
     {
         if (_byKey.TryGetValue(partition.Key, out var node))
         {

@@ -183,7 +183,7 @@ public sealed class FetchSessions(
     }
 
     /// <summary>The partitions that just had records go to the end of their session's order.</summary>
-    public void ServedRecords(int sessionId, IEnumerable<FetchPartitionState> partitions)
+    public void MoveServedPartitionsToEnd(int sessionId, IEnumerable<FetchPartitionState> partitions)
     {
         lock (_gate)
         {
@@ -191,7 +191,7 @@ public sealed class FetchSessions(
             {
                 foreach (var partition in partitions)
                 {
-                    entry.Session.ServedRecords(partition);
+                    entry.Session.MoveToEnd(partition);
                 }
             }
         }

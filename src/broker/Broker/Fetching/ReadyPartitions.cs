@@ -17,7 +17,7 @@ public sealed class ReadyPartitions(FetchLinger gathering)
     private readonly Queue<FetchPartitionState> _ready = new();
     private bool _ended;
 
-    public FetchLinger Gathering => gathering;
+    public FetchLinger Linger => gathering;
 
     /// <summary>Woken when a partition changes between two reads.</summary>
     public FetchWait Changed { get; } = new();

@@ -24,7 +24,7 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     }
 
     /// <summary>The partitions whose coordinators run on this broker.</summary>
-    public IReadOnlyList<TopicPartition> Local =>
+    public IReadOnlyList<TopicPartition> LocalPartitions =>
         [.. coordinators.All.Where(partition => partition.Topic == TopicNames.ConsumerOffsets)];
 
     public Task<CoordinatorResult> RequestAsync(RequestContext context, string groupId, IRequestMessage request) =>
@@ -183,8 +183,8 @@ public sealed class OneGroupHandler<TRequest>(
 /// <summary>The handlers of membership requests, which differ only in their messages.</summary>
 public static class MembershipHandlers
 {
-    private const short JoinProtocolNameIsNullable = 7;
-    private const short SyncNamesProtocol = 5;
+    private const short JoinNullableProtocolNameVersion = 7;
+    private const short SyncProtocolFieldsVersion = 5;
 
     public static IEnumerable<IApiHandler> All(GroupRouting routing) =>
     [
@@ -197,7 +197,7 @@ public static class MembershipHandlers
             {
                 ErrorCode = error,
                 MemberId = request.MemberId,
-                ProtocolName = version >= JoinProtocolNameIsNullable ? null : "",
+                ProtocolName = version >= JoinNullableProtocolNameVersion ? null : "",
             }),
         new OneGroupHandler<SyncGroupRequest>(
             ApiKey.SyncGroup,
@@ -231,7 +231,7 @@ public static class MembershipHandlers
     private static ErrorCode ValidateSyncRequest(SyncGroupRequest request, short version)
     {
         var lacksProtocol = request.ProtocolType is null || request.ProtocolName is null;
-        if (version >= SyncNamesProtocol && lacksProtocol)
+        if (version >= SyncProtocolFieldsVersion && lacksProtocol)
         {
             return ErrorCode.InconsistentGroupProtocol;
         }

@@ -108,7 +108,7 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
         var overQuota = quota.TakeExceeding(topics, topic => topic.Name, topic => topic.NumPartitions);
         if (overQuota.Count > 0)
         {
-            failures.Add(MutationQuota.Exceeded);
+            failures.Add(MutationQuota.ExceededMessage);
         }
 
         if (topics.Count == 0)

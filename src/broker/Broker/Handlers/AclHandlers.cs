@@ -15,7 +15,7 @@ public sealed class DescribeAclsHandler(BrokerContext broker) : GuardedApiHandle
         if (context.Authorizer is AllowAllAuthorizer)
         {
             return ResponseTo(
-                new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = AclsDisabled.Why });
+                new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = AclsDisabled.ErrorMessage });
         }
 
         var filter = new RuleFilter(
@@ -68,7 +68,7 @@ public sealed class CreateAclsHandler(BrokerContext broker) : ForwardingHandler<
     {
         if (context.Authorizer is AllowAllAuthorizer)
         {
-            return ResponseTo(Failed(request, ErrorCode.SecurityDisabled, AclsDisabled.Why));
+            return ResponseTo(Failed(request, ErrorCode.SecurityDisabled, AclsDisabled.ErrorMessage));
         }
 
         return base.HandleAsync(context, request);
@@ -90,7 +90,7 @@ public sealed class DeleteAclsHandler(BrokerContext broker) : ForwardingHandler<
     {
         if (context.Authorizer is AllowAllAuthorizer)
         {
-            return ResponseTo(Failed(request, ErrorCode.SecurityDisabled, AclsDisabled.Why));
+            return ResponseTo(Failed(request, ErrorCode.SecurityDisabled, AclsDisabled.ErrorMessage));
         }
 
         return base.HandleAsync(context, request);
@@ -106,5 +106,5 @@ public sealed class DeleteAclsHandler(BrokerContext broker) : ForwardingHandler<
 
 internal static class AclsDisabled
 {
-    public const string Why = "This broker has no authorizer: ACLs need authorizer.class.name in its configuration.";
+    public const string ErrorMessage = "This broker has no authorizer: ACLs need authorizer.class.name in its configuration.";
 }

@@ -288,7 +288,7 @@ public sealed class OffsetForLeaderEpochHandler(BrokerContext broker) : ApiHandl
         EpochEnd epochEnd;
         if (isConsumer)
         {
-            epochEnd = MirroredEpochs.EndOf(broker.Image, replica!, partition.LeaderEpoch);
+            epochEnd = MirroredEpochs.FindEpochEnd(broker.Image, replica!, partition.LeaderEpoch);
         }
         else
         {

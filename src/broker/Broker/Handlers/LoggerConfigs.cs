@@ -88,7 +88,7 @@ internal static class LoggerConfigs
         {
             foreach (var change in changes)
             {
-                change.Logger.Own = change.Level;
+                change.Logger.ExplicitLevel = change.Level;
             }
         }
 

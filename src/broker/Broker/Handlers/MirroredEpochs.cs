@@ -11,7 +11,7 @@ namespace Milena.Broker.Handlers;
 /// </remarks>
 internal static class MirroredEpochs
 {
-    public static EpochEnd EndOf(MetadataImage image, Replica replica, int epoch)
+    public static EpochEnd FindEpochEnd(MetadataImage image, Replica replica, int epoch)
     {
         var currentEpoch = replica.Leadership.Epoch;
         if (epoch >= 0 && ReadOnlyTopics.MayGrowFromSource(image, replica.Id.TopicId))

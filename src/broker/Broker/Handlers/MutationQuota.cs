@@ -11,7 +11,7 @@ namespace Milena.Broker.Handlers;
 /// </param>
 internal sealed class MutationQuota(BrokerContext broker, RequestContext context, short strictFrom)
 {
-    public const string Exceeded =
+    public const string ExceededMessage =
         "The client has used up its quota of changes to partitions (controller_mutation_rate).";
 
     private readonly Dictionary<string, long> _chargedPartitionsByTopic = [];

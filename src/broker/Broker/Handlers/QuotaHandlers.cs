@@ -10,9 +10,9 @@ namespace Milena.Broker.Handlers;
 public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedApiHandler<DescribeClientQuotasRequest>(
     ApiKey.DescribeClientQuotas, new(0, 1), [new(Operation.DescribeConfigs, ResourceType.Cluster)])
 {
-    private const sbyte Exact = 0;
-    private const sbyte Default = 1;
-    private const sbyte AnyName = 2;
+    private const sbyte MatchExactName = 0;
+    private const sbyte MatchDefaultEntity = 1;
+    private const sbyte MatchAnyName = 2;
 
     protected override ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, DescribeClientQuotasRequest request)
@@ -75,7 +75,7 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
                 return false;
             }
 
-            if (component.MatchType != AnyName && name != component.Match)
+            if (component.MatchType != MatchAnyName && name != component.Match)
             {
                 return false;
             }
@@ -102,8 +102,8 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
 
             var isValidMatch = component.MatchType switch
             {
-                Exact => component.Match is not null,
-                Default or AnyName => component.Match is null,
+                MatchExactName => component.Match is not null,
+                MatchDefaultEntity or MatchAnyName => component.Match is null,
                 _ => false,
             };
             if (!isValidMatch)

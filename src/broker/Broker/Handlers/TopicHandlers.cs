@@ -36,7 +36,7 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Topics.AddRange(
             overQuota.Select(
-                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.ExceededMessage)));
         response.Topics.AddRange(rejected.Select(
             topic => CreateTopicError(
                 topic,
@@ -149,13 +149,13 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
 
     private const short StrictQuotaVersion = 5;
 
-    private const short StatesVersion = 6;
+    private const short TopicIdVersion = 6;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, DeleteTopicsRequest request)
     {
         var topics = request.Topics;
-        if (context.ApiVersion < StatesVersion)
+        if (context.ApiVersion < TopicIdVersion)
         {
             topics = [.. request.TopicNames.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name })];
         }
@@ -182,7 +182,7 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         response.Responses.AddRange(rejected);
         response.Responses.AddRange(
             overQuota.Select(
-                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.ExceededMessage)));
         return response;
     }
 
@@ -286,7 +286,7 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Results.AddRange(
             overQuota.Select(
-                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+                topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.ExceededMessage)));
         response.Results.AddRange(rejected.Select(
             topic => CreateTopicError(
                 topic,

@@ -109,12 +109,12 @@ public sealed class DescribeScramKeysHandler(BrokerContext broker) : GuardedApiH
     /// This cluster's mirror service, which reads the keys to compare them with its source's. It is exempt from the
     /// ClusterAction check, because logging in as a service already requires that permission.
     /// </summary>
-    private static readonly Principal OwnMirror = Principal.Service("mirror");
+    private static readonly Principal MirrorServicePrincipal = Principal.Service("mirror");
 
     protected override ValueTask<IResponseMessage?> HandleAsync(
         RequestContext context, DescribeScramKeysRequest request)
     {
-        if (context.Connection.Principal != OwnMirror && !context.Allows(Operation.ClusterAction, Resource.Cluster))
+        if (context.Connection.Principal != MirrorServicePrincipal && !context.Allows(Operation.ClusterAction, Resource.Cluster))
         {
             return ResponseTo(Reject(request, context.ApiVersion, ErrorCode.ClusterAuthorizationFailed));
         }

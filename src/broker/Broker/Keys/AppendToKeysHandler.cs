@@ -126,7 +126,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
         // Copy the batch, because it is modified in place, and an in-process client reuses its buffer for retries.
         var batch = append.Records.Memory.ToArray();
-        var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } requirement
+        var schemaCheck = _requirements.FindForTopic(leader.TopicPartition.Topic) is { } requirement
             ? new SchemaCheck(requirement, schemas)
             : null;
         var keyCheck = new OneKey(KeyTopics.CreatePlacementCheck(broker, leader), schemaCheck);

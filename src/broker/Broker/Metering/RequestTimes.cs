@@ -40,7 +40,7 @@ public sealed class RequestTimes(TimeProvider time)
 
         public ApiKey Key => key;
 
-        public bool IsOfFollowers => isOfFollowers;
+        public bool IsFollowerFetch => isOfFollowers;
 
         /// <summary>The number of requests of each version that has been used.</summary>
         public IEnumerable<(int Version, long Count)> ByVersion =>

@@ -199,7 +199,7 @@ internal sealed class BatchAppender(
                 return RejectBatch(append, ErrorCode.TransactionalIdAuthorizationFailed);
             }
 
-            if (transactions.Find(leader, header, context.ApiVersion) is not { } verified)
+            if (transactions.FindVerifiedEntry(leader, header, context.ApiVersion) is not { } verified)
             {
                 return Attempt.NeedsVerification;
             }
@@ -261,7 +261,7 @@ internal sealed class BatchAppender(
         var rules =
             settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds()) with { KeepsOffsets = keepsOffsets };
         var scheduleTarget = _schedules.TargetsIn(broker.Image).GetValueOrDefault(leader.TopicPartition.Topic);
-        var requirement = _requirements.Of(scheduleTarget ?? leader.TopicPartition.Topic);
+        var requirement = _requirements.FindForTopic(scheduleTarget ?? leader.TopicPartition.Topic);
         schemaCheck = requirement is null ? null : new SchemaCheck(requirement, schemas);
 
         IRecordCheck? recordCheck = schemaCheck;

@@ -106,7 +106,7 @@ internal sealed class ScheduleCheck : IRecordCheck
             return $"A schedule needs one header {Schedules.AtHeader} or {Schedules.AfterHeader}, and this record has {timeHeaderCount}.";
         }
 
-        if (Schedules.IsTooFar(dueMs, _nowMs))
+        if (Schedules.ExceedsMaxDelay(dueMs, _nowMs))
         {
             return $"A record can be scheduled at most {Schedules.MaxDelayDays} days ahead.";
         }

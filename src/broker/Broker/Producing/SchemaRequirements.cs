@@ -17,7 +17,7 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         FrozenDictionary<string, TopicRequirement> ByTopic);
 
     /// <returns>Null if the topic has no schema validation.</returns>
-    public TopicRequirement? Of(string topic)
+    public TopicRequirement? FindForTopic(string topic)
     {
         var snapshot = _snapshot;
         var configs = broker.Image.Configs;

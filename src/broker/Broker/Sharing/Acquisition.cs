@@ -23,7 +23,7 @@ internal sealed class Acquisition(
     private readonly int _suspectDeliveryCount = Math.Max(2, (limits.MaxDeliveries + 1) / 2);
     private bool _hasSuspectRecords;
 
-    public List<AcquiredRange> Taken { get; } = [];
+    public List<AcquiredRange> AcquiredRanges { get; } = [];
 
     public long Count { get; private set; }
 
@@ -37,7 +37,7 @@ internal sealed class Acquisition(
 
     /// <summary>Acquires as much of the range as possible.</summary>
     /// <param name="put">Receives the ranges that replace it, in order.</param>
-    public void Take(InFlight range, Action<InFlight> put)
+    public void AcquireRange(InFlight range, Action<InFlight> put)
     {
         if (!range.IsFree(nowMs))
         {
@@ -128,15 +128,15 @@ internal sealed class Acquisition(
 
     private void AddOrMergeRange(in AcquiredRange range)
     {
-        if (Taken is [.., var previous]
+        if (AcquiredRanges is [.., var previous]
             && previous.Last + 1 == range.First
             && previous.DeliveryCount == range.DeliveryCount)
         {
-            Taken[^1] = previous with { Last = range.Last };
+            AcquiredRanges[^1] = previous with { Last = range.Last };
         }
         else
         {
-            Taken.Add(range);
+            AcquiredRanges.Add(range);
         }
     }
 }

@@ -33,7 +33,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
     private const string TopicPrefix = "dlq.";
     private const string HeaderPrefix = "__dlq.errors.";
-    private const short AllInSync = -1;
+    private const short AcksAll = -1;
 
     /// <summary>
     /// The maximum bytes to read or send at once. A single larger record is limited only by <c>max.message.bytes</c>.
@@ -323,7 +323,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var partitionData = new ProduceRequest.PartitionProduceData { Index = index, Records = new Records(batch) };
         var request = new ProduceRequest
         {
-            Acks = AllInSync,
+            Acks = AcksAll,
             TimeoutMs = (int)RequestTimeout.TotalMilliseconds,
             TopicData = [new() { Name = name, TopicId = topic.Id, PartitionData = [partitionData] }],
         };

@@ -40,7 +40,7 @@ public readonly record struct InFlight(
     /// <summary>
     /// Whether the next range starts right after this one and has the same state, so that both can be merged.
     /// </summary>
-    public bool Continues(in InFlight next) =>
+    public bool CanMergeWith(in InFlight next) =>
         Last + 1 == next.First
         && State == next.State
         && Deliveries == next.Deliveries
@@ -65,7 +65,7 @@ internal sealed class InFlightList
     /// <summary>Appends a range that follows the last entry.</summary>
     public void Add(in InFlight range)
     {
-        if (_ranges.Count > 0 && _ranges[^1].Continues(range))
+        if (_ranges.Count > 0 && _ranges[^1].CanMergeWith(range))
         {
             _ranges[^1] = _ranges[^1] with { Last = range.Last };
         }
@@ -166,7 +166,7 @@ internal sealed class InFlightList
 
     private void AddReplacement(InFlight range)
     {
-        if (_replacements.Count > 0 && _replacements[^1].Continues(range))
+        if (_replacements.Count > 0 && _replacements[^1].CanMergeWith(range))
         {
             _replacements[^1] = _replacements[^1] with { Last = range.Last };
         }

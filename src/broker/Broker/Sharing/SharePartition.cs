@@ -26,7 +26,7 @@ public sealed record ShareLimits(int MaxRecordLocks, int MaxDeliveries, int Lock
     public bool OrdersByKey { get; init; }
 
     /// <summary>How long a record is held back after this many deliveries.</summary>
-    public long BackoffOf(short deliveries)
+    public long GetBackoffMs(short deliveries)
     {
         var doublings = Math.Clamp(deliveries - 1, 0, MaxBackoffDoublings);
         var maxBackoffMs = Math.Max(ReleaseBackoffMs, MaxReleaseBackoffMs);
@@ -156,7 +156,7 @@ public sealed class SharePartition
         var next = Math.Max(from, StartOffset);
         if (Limits.OrdersByKey)
         {
-            _keyOrder.Begin(Flight, StartOffset, next, nowMs);
+            _keyOrder.Begin(InFlightRanges, StartOffset, next, nowMs);
         }
 
         var keyOrder = Limits.OrdersByKey ? _keyOrder : null;
@@ -190,7 +190,7 @@ public sealed class SharePartition
 
             if (next <= last)
             {
-                _inFlight.Change(next, last, batch.HasRecords ? acquisition.Take : ArchiveIfFree);
+                _inFlight.Change(next, last, batch.HasRecords ? acquisition.AcquireRange : ArchiveIfFree);
             }
 
             next = last + 1;
@@ -198,7 +198,7 @@ public sealed class SharePartition
 
         _hasChanges |= acquisition.HasGivenUp;
         TrimWindow();
-        return acquisition.Taken;
+        return acquisition.AcquiredRanges;
 
         void ArchiveIfFree(InFlight range, Action<InFlight> put)
         {
@@ -366,7 +366,7 @@ public sealed class SharePartition
     }
 
     /// <summary>The in-flight ranges, in offset order.</summary>
-    public IEnumerable<InFlight> Flight => Enumerable.Range(0, _inFlight.Count).Select(index => _inFlight[index]);
+    public IEnumerable<InFlight> InFlightRanges => Enumerable.Range(0, _inFlight.Count).Select(index => _inFlight[index]);
 
     private static InFlight UnlockWithState(InFlight range, DeliveryState state) =>
         range with { State = state, Member = null, UntilMs = 0, IsUnwritten = true };
@@ -395,7 +395,7 @@ public sealed class SharePartition
             return ArchiveOrDeadLetter(range, isRejected: false);
         }
 
-        var availableAtMs = Limits.ReleaseBackoffMs == 0 ? 0 : nowMs + Limits.BackoffOf(range.Deliveries);
+        var availableAtMs = Limits.ReleaseBackoffMs == 0 ? 0 : nowMs + Limits.GetBackoffMs(range.Deliveries);
         return UnlockWithState(range, DeliveryState.Available) with { UntilMs = availableAtMs };
     }
 

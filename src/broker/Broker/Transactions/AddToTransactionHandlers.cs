@@ -52,7 +52,7 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
         result ??= await SendToCoordinatorAsync(clientTransaction, context.ApiVersion);
         foreach (var partition in result.TopicResults.SelectMany(topic => topic.ResultsByPartition))
         {
-            partition.PartitionErrorCode = TransactionRouting.ForVersion(
+            partition.PartitionErrorCode = TransactionRouting.DowngradeFencedError(
                 partition.PartitionErrorCode, context.ApiVersion, ProducerFencedVersion);
         }
 
@@ -155,7 +155,7 @@ public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRout
         var error = await AddOffsetsPartitionAsync(context, request);
         return new AddOffsetsToTxnResponse
         {
-            ErrorCode = TransactionRouting.ForVersion(error, context.ApiVersion, ProducerFencedVersion),
+            ErrorCode = TransactionRouting.DowngradeFencedError(error, context.ApiVersion, ProducerFencedVersion),
         };
     }
 

@@ -39,7 +39,7 @@ public sealed class EndTxnHandler(TransactionRouting routing, ProducerIds ids) :
 
         var result = await routing.RequestAsync(request.TransactionalId, request, context.ApiVersion, spareProducerId);
         var response = (EndTxnResponse?)result.Response ?? new EndTxnResponse { ErrorCode = result.Error };
-        response.ErrorCode = TransactionRouting.ForVersion(
+        response.ErrorCode = TransactionRouting.DowngradeFencedError(
             response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
         return response;
     }

@@ -74,7 +74,7 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         long? spareProducerId = allocation.Error == ErrorCode.None ? allocation.Id : null;
         var result = await routing.RequestAsync(transactionalId, request, context.ApiVersion, spareProducerId);
         var response = (InitProducerIdResponse?)result.Response ?? CreateErrorResponse(result.Error);
-        response.ErrorCode = TransactionRouting.ForVersion(
+        response.ErrorCode = TransactionRouting.DowngradeFencedError(
             response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
         return response;
     }

@@ -24,7 +24,7 @@ public sealed class TransactionRouting(BrokerContext broker, CoordinatorDirector
     }
 
     /// <summary>The partitions whose coordinators run on this broker.</summary>
-    public IReadOnlyList<TopicPartition> Local =>
+    public IReadOnlyList<TopicPartition> LocalPartitions =>
         [.. coordinators.All.Where(partition => partition.Topic == TopicNames.TransactionState)];
 
     /// <summary>Asks the coordinator of an id, if it runs on this broker.</summary>
@@ -51,6 +51,6 @@ public sealed class TransactionRouting(BrokerContext broker, CoordinatorDirector
 
     /// <summary>Replaces PRODUCER_FENCED with INVALID_PRODUCER_EPOCH for versions that do not know that code.</summary>
     /// <param name="since">The first version of the API that knows it.</param>
-    public static ErrorCode ForVersion(ErrorCode error, short version, short since) =>
+    public static ErrorCode DowngradeFencedError(ErrorCode error, short version, short since) =>
         error == ErrorCode.ProducerFenced && version < since ? ErrorCode.InvalidProducerEpoch : error;
 }

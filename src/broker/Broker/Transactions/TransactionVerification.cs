@@ -53,7 +53,7 @@ public sealed class TransactionVerification(
     /// first.
     /// </summary>
     /// <param name="produceVersion">The version of the Produce request.</param>
-    public long? Find(Replica replica, in RecordBatchHeader header, short produceVersion)
+    public long? FindVerifiedEntry(Replica replica, in RecordBatchHeader header, short produceVersion)
     {
         if (!header.IsTransactional || !header.HasProducerId)
         {
@@ -77,9 +77,9 @@ public sealed class TransactionVerification(
         return isVerified ? entry : null;
     }
 
-    /// <summary>Verifies a transaction with its coordinator, after <see cref="Find"/> has returned null.</summary>
+    /// <summary>Verifies a transaction with its coordinator, after <see cref="FindVerifiedEntry"/> has returned null.</summary>
     /// <returns>
-    /// None if the partition is in the transaction, which <see cref="Find"/> reports from then on. Otherwise the error
+    /// None if the partition is in the transaction, which <see cref="FindVerifiedEntry"/> reports from then on. Otherwise the error
     /// for the client.
     /// </returns>
     public async Task<(ErrorCode Error, string? Message)> VerifyAsync(
@@ -182,13 +182,13 @@ public sealed class TransactionVerification(
     }
 
     /// <summary>Whether the error is transient, so that the client may retry.</summary>
-    public static bool MayPass(ErrorCode error) =>
+    public static bool IsTransientError(ErrorCode error) =>
         error is ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
             or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator;
 
     private static ErrorCode ToProduceError(ErrorCode error, short produceVersion)
     {
-        if (MayPass(error))
+        if (IsTransientError(error))
         {
             return ErrorCode.NotEnoughReplicas;
         }

@@ -169,7 +169,7 @@ public sealed class TxnOffsetCommitHandler(
 
     private static ErrorCode ToClientError(ErrorCode error, short version)
     {
-        if (TransactionVerification.MayPass(error))
+        if (TransactionVerification.IsTransientError(error))
         {
             return ErrorCode.CoordinatorLoadInProgress;
         }

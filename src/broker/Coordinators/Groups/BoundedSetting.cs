@@ -12,7 +12,7 @@ public readonly record struct BoundedSetting(int Default, int Min, int Max)
         new(settings.GetInt(defaultName), settings.GetInt(minName), settings.GetInt(maxName));
 
     /// <summary>Returns a copy whose default is the dynamic broker setting, if that is set.</summary>
-    public BoundedSetting InForce(string brokerSetting, int brokerId, MetadataImage cluster)
+    public BoundedSetting WithDynamicDefault(string brokerSetting, int brokerId, MetadataImage cluster)
     {
         if (ConfigResolver.DynamicValue(cluster, brokerId, brokerSetting) is not { } text)
         {
@@ -26,7 +26,7 @@ public readonly record struct BoundedSetting(int Default, int Min, int Max)
     /// Returns the group's override, or the default. The override is clamped, because the bounds may have changed since
     /// it was set.
     /// </summary>
-    public int Of(string name, string groupId, MetadataImage cluster)
+    public int GetForGroup(string name, string groupId, MetadataImage cluster)
     {
         var groupConfig = cluster.ConfigOf(new ConfigResource(ConfigResourceType.Group, groupId));
         if (groupConfig.TryGetValue(name, out var text)
@@ -38,7 +38,7 @@ public readonly record struct BoundedSetting(int Default, int Min, int Max)
         return Default;
     }
 
-    /// <summary>As <see cref="Of"/>, for a setting in milliseconds.</summary>
-    public TimeSpan TimeOf(string name, string groupId, MetadataImage cluster) =>
-        TimeSpan.FromMilliseconds(Of(name, groupId, cluster));
+    /// <summary>As <see cref="GetForGroup"/>, for a setting in milliseconds.</summary>
+    public TimeSpan GetDurationForGroup(string name, string groupId, MetadataImage cluster) =>
+        TimeSpan.FromMilliseconds(GetForGroup(name, groupId, cluster));
 }

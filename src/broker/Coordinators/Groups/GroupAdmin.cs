@@ -92,7 +92,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
         // of the offset records would recreate the group.
         DeleteOffsets(group, ref remainingBytes, step);
         remainingBytes -= OffsetRecords.MaxBytesOfTombstone(groupId, topic: "");
-        if (!group.Offsets.IsEmpty || groups.InTransactions.HasAny(groupId) || remainingBytes < 0)
+        if (!group.Offsets.IsEmpty || groups.PendingOffsets.HasAny(groupId) || remainingBytes < 0)
         {
             return ErrorCode.CoordinatorLoadInProgress;
         }
@@ -116,13 +116,13 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
 
                 remainingBytes -= bytes;
                 group.Offsets.Remove(topic, partition);
-                groups.InTransactions.Supersede(group.Id, topic, partition);
+                groups.PendingOffsets.Supersede(group.Id, topic, partition);
                 step.Effects.Append(OffsetRecords.OffsetTombstone(group.Id, topic, partition));
             }
         }
 
         // Also delete the offsets of open transactions, or they would reappear when those transactions commit.
-        foreach (var (topic, partition) in groups.InTransactions.GetPendingPartitions(group.Id))
+        foreach (var (topic, partition) in groups.PendingOffsets.GetPendingPartitions(group.Id))
         {
             remainingBytes -= OffsetRecords.MaxBytesOfTombstone(group.Id, topic);
             if (remainingBytes < 0)
@@ -130,7 +130,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
                 return;
             }
 
-            groups.InTransactions.Supersede(group.Id, topic, partition);
+            groups.PendingOffsets.Supersede(group.Id, topic, partition);
             step.Effects.Append(OffsetRecords.OffsetTombstone(group.Id, topic, partition));
         }
     }

@@ -124,7 +124,7 @@ public sealed class GroupCoordinator : ICoordinator
     }
 
     public void ReplayMarker(TransactionalProducer producer, EndTransactionMarker marker, DateTimeOffset recordTime) =>
-        _groups.InTransactions.End(
+        _groups.PendingOffsets.End(
             producer,
             marker.CoordinatorEpoch,
             recordTime.ToUnixTimeMilliseconds(),
@@ -293,7 +293,7 @@ public sealed class GroupCoordinator : ICoordinator
         in CoordinatorRequest request, WriteTxnMarkersRequest.WritableTxnMarker requestedMarker, in Step step)
     {
         var producer = new TransactionalProducer(requestedMarker.ProducerId, requestedMarker.ProducerEpoch);
-        var error = _groups.InTransactions.CheckEnd(producer, requestedMarker.CoordinatorEpoch, requestedMarker.TransactionVersion);
+        var error = _groups.PendingOffsets.CheckEnd(producer, requestedMarker.CoordinatorEpoch, requestedMarker.TransactionVersion);
         if (error == ErrorCode.None)
         {
             var markerType = requestedMarker.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort;

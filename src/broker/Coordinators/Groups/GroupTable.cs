@@ -10,7 +10,7 @@ internal sealed class GroupTable
     private readonly Dictionary<string, Group> _groups = new(StringComparer.Ordinal);
 
     /// <summary>The offsets that were committed in transactions that are still open.</summary>
-    public TransactionalOffsets InTransactions { get; } = new();
+    public TransactionalOffsets PendingOffsets { get; } = new();
 
     public IReadOnlyCollection<Group> All => _groups.Values;
 

@@ -15,7 +15,7 @@ internal static class RecordSizes
     /// The bytes of a record apart from its strings and byte arrays. The value is generous, because it must be an upper
     /// bound.
     /// </summary>
-    public const int Fixed = 96;
+    public const int MaxOverheadBytes = 96;
 
     public static long OfText(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);
 }

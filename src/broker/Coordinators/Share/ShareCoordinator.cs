@@ -196,7 +196,7 @@ public sealed class ShareCoordinator : ICoordinator
         }
         else if (!budget.TryReserve(id, batches: 0))
         {
-            (error, message) = ShareResponses.TooMuch;
+            (error, message) = ShareResponses.BatchFullError;
         }
         else
         {
@@ -230,7 +230,7 @@ public sealed class ShareCoordinator : ICoordinator
         var (error, message) = ShareResponses.CheckWrite(id, state, request, batches);
         if (error == ErrorCode.None && !budget.TryReserve(id, state!.Batches.Count + batches.Count))
         {
-            (error, message) = ShareResponses.TooMuch;
+            (error, message) = ShareResponses.BatchFullError;
         }
 
         if (error == ErrorCode.None)
@@ -274,7 +274,7 @@ public sealed class ShareCoordinator : ICoordinator
             }
             else
             {
-                (error, message) = ShareResponses.TooMuch;
+                (error, message) = ShareResponses.BatchFullError;
             }
         }
 
@@ -312,7 +312,7 @@ public sealed class ShareCoordinator : ICoordinator
             }
             else
             {
-                (error, message) = ShareResponses.TooMuch;
+                (error, message) = ShareResponses.BatchFullError;
             }
         }
 

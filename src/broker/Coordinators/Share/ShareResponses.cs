@@ -9,7 +9,7 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
     private const int UnknownCount = -1;
 
     /// <summary>The error for a request whose records do not fit into one batch.</summary>
-    public static (ErrorCode Error, string? Message) TooMuch { get; } =
+    public static (ErrorCode Error, string? Message) BatchFullError { get; } =
         (ErrorCode.CoordinatorLoadInProgress,
             "The request is too large to be done at once. Ask again for what is left.");
 

@@ -59,7 +59,7 @@ public sealed partial class MarkerDelivery(
     {
         public List<MarkerBatch> Queued { get; set; } = [];
 
-        public int Requests { get; set; }
+        public int RequestsInFlight { get; set; }
     }
 
     public async Task RunAsync(object call, int leaderEpoch, CancellationToken dropped)
@@ -201,9 +201,9 @@ public sealed partial class MarkerDelivery(
             }
 
             route.Queued.Add(batch);
-            if (route.Requests < MaxRequests)
+            if (route.RequestsInFlight < MaxRequests)
             {
-                route.Requests++;
+                route.RequestsInFlight++;
                 _ = Task.Run(() => SendQueuedBatchesAsync(leader, route));
             }
         }
@@ -244,7 +244,7 @@ public sealed partial class MarkerDelivery(
         {
             if (route.Queued.Count == 0)
             {
-                route.Requests--;
+                route.RequestsInFlight--;
                 return null;
             }
 

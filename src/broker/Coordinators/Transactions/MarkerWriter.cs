@@ -79,7 +79,7 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
         var outcome = completion.Task;
         // If the end of a transaction bumps the epoch (KIP-890), the marker may only end a transaction of an earlier
         // epoch.
-        var entry = version >= TransactionRecords.BumpingVersion ? Log.EarlierEpoch : Log.AnyTransaction;
+        var entry = version >= TransactionRecords.FirstVersionWithEpochBump ? Log.EarlierEpoch : Log.AnyTransaction;
         var append = new ReplicaActor.Append(
             batch, AcksAll, completion, TimeoutMs, Origin: AppendOrigin.Coordinator, Entry: entry);
         replica.Actor.Tell(append, ActorRefs.NoSender);

@@ -69,7 +69,7 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         var isRetired = !isRecovering
             && spareProducerId is { } spare
             && MirrorIdentities.IsRetired(transaction.ProducerId, spare);
-        if (!transaction.IsUsedUp && !isRetired)
+        if (!transaction.IsEpochExhausted && !isRetired)
         {
             transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;
             transaction.Epoch++;

@@ -93,14 +93,14 @@ internal sealed class Transaction(string id)
     public short Version { get; set; }
 
     /// <summary>Requests that wait until the transaction's markers are written.</summary>
-    public List<CoordinatorRequest> Waiting { get; } = [];
+    public List<CoordinatorRequest> WaitingRequests { get; } = [];
 
-    public bool BumpsEpochs => Version >= TransactionRecords.BumpingVersion;
+    public bool BumpsEpochs => Version >= TransactionRecords.FirstVersionWithEpochBump;
 
     public bool IsEnding => Status is TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort;
 
     /// <summary>Whether the epochs of this producer id are exhausted.</summary>
-    public bool IsUsedUp => Epoch >= LastEpochForClients;
+    public bool IsEpochExhausted => Epoch >= LastEpochForClients;
 
     public bool IsNextProducerId(long producerId) => NextProducerId != NoProducerId && NextProducerId == producerId;
 

@@ -16,7 +16,7 @@ internal sealed class TransactionCompleter
     /// <summary>
     /// From this version on, the response carries the producer id and epoch of the next transaction (KIP-890).
     /// </summary>
-    public const short BumpingRequest = 5;
+    public const short FirstEndTxnVersionWithEpochBump = 5;
 
     public static EndTxnResponse End(
         Transaction? transaction,
@@ -32,7 +32,7 @@ internal sealed class TransactionCompleter
 
         // Since KIP-890, the end of a transaction bumps the producer epoch. A retry is recognized by its older epoch
         // only if both the request and the stored transaction use that protocol.
-        var bumpsEpoch = apiVersion >= BumpingRequest;
+        var bumpsEpoch = apiVersion >= FirstEndTxnVersionWithEpochBump;
         var bothBumpEpochs = bumpsEpoch && transaction.BumpsEpochs;
         var isRetry = bothBumpEpochs && IsRetryAfterCompletion(transaction, request);
         if (transaction.ProducerId != request.ProducerId && !isRetry)
@@ -86,12 +86,12 @@ internal sealed class TransactionCompleter
                 break;
         }
 
-        if (bumpsEpoch && transaction.IsUsedUp && spareProducerId is null)
+        if (bumpsEpoch && transaction.IsEpochExhausted && spareProducerId is null)
         {
             return CreateErrorResponse(ErrorCode.CoordinatorNotAvailable);
         }
 
-        transaction.Version = bumpsEpoch ? TransactionRecords.BumpingVersion : (short)0;
+        transaction.Version = bumpsEpoch ? TransactionRecords.FirstVersionWithEpochBump : (short)0;
         PrepareCommitOrAbort(transaction, request.Committed, spareProducerId, step);
         return CreateResponse(transaction);
     }
@@ -178,7 +178,7 @@ internal sealed class TransactionCompleter
         transaction.Status = commit ? TransactionStatus.PrepareCommit : TransactionStatus.PrepareAbort;
         if (transaction.BumpsEpochs)
         {
-            if (transaction.IsUsedUp && spareProducerId is { } next)
+            if (transaction.IsEpochExhausted && spareProducerId is { } next)
             {
                 transaction.NextProducerId = next;
             }

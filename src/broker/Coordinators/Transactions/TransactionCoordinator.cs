@@ -191,14 +191,14 @@ public sealed class TransactionCoordinator : ICoordinator
     /// </summary>
     private void HandleNextParkedRequest(Transaction transaction, DateTimeOffset now, CoordinatorEffects effects)
     {
-        if (transaction.Waiting.Count == 0)
+        if (transaction.WaitingRequests.Count == 0)
         {
             return;
         }
 
-        var next = transaction.Waiting[0];
-        transaction.Waiting.RemoveAt(0);
-        if (transaction.Waiting.Count > 0)
+        var next = transaction.WaitingRequests[0];
+        transaction.WaitingRequests.RemoveAt(0);
+        if (transaction.WaitingRequests.Count > 0)
         {
             effects.SetTimer(TransactionTimers.WaitingOf(transaction.Id), TimeSpan.Zero);
         }
@@ -215,7 +215,7 @@ public sealed class TransactionCoordinator : ICoordinator
         var transactionRequest = add.Transactions[0];
         var transaction = _transactions.GetValueOrDefault(transactionRequest.TransactionalId);
         var version = request.ApiVersion >= FirstBrokerAddPartitionsVersion
-            ? TransactionRecords.BumpingVersion
+            ? TransactionRecords.FirstVersionWithEpochBump
             : (short)0;
         var result = _addPartitionsHandler.Add(transaction, transactionRequest, version, step);
         if (!transactionRequest.VerifyOnly && transaction is { IsEnding: true } && HasConcurrencyError(result))
@@ -236,28 +236,28 @@ public sealed class TransactionCoordinator : ICoordinator
     /// <summary>Parks a request until the previous transaction of its id has ended.</summary>
     private static void ParkRequest(Transaction transaction, in CoordinatorRequest request, in TransactionStep step)
     {
-        if (transaction.Waiting.Count == MaxParkedRequests)
+        if (transaction.WaitingRequests.Count == MaxParkedRequests)
         {
             RejectRequest(request, ErrorCode.ConcurrentTransactions, step.Effects);
             return;
         }
 
-        if (transaction.Waiting.Count == 0)
+        if (transaction.WaitingRequests.Count == 0)
         {
             step.Effects.SetTimer(TransactionTimers.WaitingOf(transaction.Id), MaxWait);
         }
 
-        transaction.Waiting.Add(request);
+        transaction.WaitingRequests.Add(request);
     }
 
     private static void RejectParkedRequests(Transaction transaction, ErrorCode error, CoordinatorEffects effects)
     {
-        foreach (var request in transaction.Waiting)
+        foreach (var request in transaction.WaitingRequests)
         {
             RejectRequest(request, error, effects);
         }
 
-        transaction.Waiting.Clear();
+        transaction.WaitingRequests.Clear();
     }
 
     private static void RejectRequest(in CoordinatorRequest request, ErrorCode error, CoordinatorEffects effects) =>

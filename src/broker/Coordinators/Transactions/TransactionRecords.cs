@@ -11,7 +11,7 @@ namespace Milena.Coordinators.Transactions;
 internal static class TransactionRecords
 {
     /// <summary>The first transaction protocol version that bumps the epoch after every transaction.</summary>
-    public const short BumpingVersion = 2;
+    public const short FirstVersionWithEpochBump = 2;
 
     private const short ValueVersion = 1;
     private const long MaxBytesPerChar = 3;

@@ -20,7 +20,7 @@ public sealed class EventLoopExecutor(Config config, IDispatcherPrerequisites pr
 
         public override void Execute(IRunnable run)
         {
-            if (EventLoop.OfThread is { } loop)
+            if (EventLoop.ForCurrentThread is { } loop)
             {
                 loop.Queue(run);
             }

@@ -40,7 +40,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     private readonly TimeSpan _reportTimeout;
     private readonly Action<string> _failNode;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
+    private readonly Channel<bool> _checkRequests = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly TaskCompletionSource _unfenced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _registrationLoop = Task.CompletedTask;
@@ -84,7 +84,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         _offlineDirectories = offlineDirectories;
         _cordonedDirectories = cordonedDirectories;
         _reportTimeout = tellWithin;
-        metadata.Observe(_ => _changes.Writer.TryWrite(true));
+        metadata.Observe(_ => _checkRequests.Writer.TryWrite(true));
     }
 
     /// <summary>How long a stopping or draining node waits for other brokers to take over its leaderships.</summary>
@@ -111,7 +111,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
                         Interlocked.Exchange(ref _epoch, response.BrokerEpoch);
                         _registrationLoop = SupervisedLoop.Restarts(ScheduleCheckAfterFailure)
                             .RunAsync(MaintainRegistrationAsync, _stopping.Token);
-                        _changes.Writer.TryWrite(true);
+                        _checkRequests.Writer.TryWrite(true);
                         return;
                     case ErrorCode.NotController:
                         break;
@@ -129,7 +129,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     public Task WhenUnfencedAsync(CancellationToken cancel) => _unfenced.Task.WaitAsync(cancel);
 
     /// <summary>Notes that another log directory has failed, so that it is reported to the controller.</summary>
-    public void DirectoryFailed() => _changes.Writer.TryWrite(true);
+    public void DirectoryFailed() => _checkRequests.Writer.TryWrite(true);
 
     /// <summary>
     /// Notes the addresses that the broker's listeners have now, so that they are reported to the controller.
@@ -137,7 +137,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     public void Advertise(IReadOnlyList<BrokerEndPoint> listeners)
     {
         _advertised = listeners;
-        _changes.Writer.TryWrite(true);
+        _checkRequests.Writer.TryWrite(true);
     }
 
     /// <summary>
@@ -224,7 +224,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
 
     private async Task MaintainRegistrationAsync()
     {
-        await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
+        await foreach (var _ in _checkRequests.Reader.ReadAllAsync(_stopping.Token))
         {
             await CheckRegistrationAsync();
         }
@@ -236,7 +236,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// </summary>
     private void ScheduleCheckAfterFailure(Exception error, TimeSpan pause)
     {
-        _changes.Writer.TryWrite(true);
+        _checkRequests.Writer.TryWrite(true);
         LookFailed(_logger, error, pause);
     }
 
@@ -316,7 +316,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     private async Task ScheduleCheckAfterBackoffAsync()
     {
         await Task.Delay(RetryBackoff, _time, _stopping.Token);
-        _changes.Writer.TryWrite(true);
+        _checkRequests.Writer.TryWrite(true);
     }
 
     /// <summary>

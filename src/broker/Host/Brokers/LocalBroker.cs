@@ -38,7 +38,7 @@ public sealed class LocalBroker : IClusterAccess
     private readonly ConfigResolver _configs;
     private readonly MetadataService _metadata;
     private readonly ClientSecurity? _security;
-    private readonly ILeaderConnector _leaders;
+    private readonly ILeaderConnector _leaderConnector;
     private readonly BrokerLifecycle _lifecycle;
     private readonly LdapDirectory? _ldap;
     private readonly AuditTrail? _audit;
@@ -61,14 +61,14 @@ public sealed class LocalBroker : IClusterAccess
         _configs = new ConfigResolver(configuration.Kafka, NodeId);
         _metadata = MetadataService.Open(bootstrap, links, time, logs.CreateLogger("Milena.Metadata"), terminator);
         _security = BrokerSecurity.Of(configuration);
-        _leaders = links.Leaders(new TcpLeaderConnector(NodeId, _security, configuration.Timeouts));
+        _leaderConnector = links.Leaders(new TcpLeaderConnector(NodeId, _security, configuration.Timeouts));
         Replicas = new ReplicaHost(
             NodeId,
             bootstrap.Directories.Logs,
             Metadata,
             _configs,
             new ClusterPartitionController(Controller),
-            _leaders,
+            _leaderConnector,
             time,
             logs.CreateLogger("Milena.Replication"),
             recordTime,
@@ -130,7 +130,7 @@ public sealed class LocalBroker : IClusterAccess
             List<(string, DateTimeOffset)> expirations = [.. _ports?.Listeners?.CertificateEnds ?? []];
             if (_bootstrap.Tls is { } tls)
             {
-                expirations.Add(("cluster", tls.CertificateEnd));
+                expirations.Add(("cluster", tls.CertificateExpiration));
             }
 
             return expirations;
@@ -202,7 +202,7 @@ public sealed class LocalBroker : IClusterAccess
         var broker = CreateBrokerContext(node, tierStore, mirroring);
 
         var coordinators = Coordinators;
-        var requests = new BrokerRequests(Replicas, _leaders);
+        var requests = new BrokerRequests(Replicas, _leaderConnector);
         var shares = CreateShareStates(broker, requests);
         var schemas = node.Find<IRecordSchemas>() ?? new NoRecordSchemas();
         var ports = new KafkaPortsService(
@@ -227,7 +227,7 @@ public sealed class LocalBroker : IClusterAccess
             new PartitionLogsService(_bootstrap, logDirectories, broker, node.Log),
             new GroupCoordinatorsService(System, kafka, Replicas, Metadata, coordinators, shares),
             new TransactionCoordinatorsService(
-                System, kafka, Replicas, Metadata, coordinators, _leaders,
+                System, kafka, Replicas, Metadata, coordinators, _leaderConnector,
                 node.Logs.CreateLogger("Milena.Coordinators")),
             new ShareCoordinatorsService(System, kafka, Replicas, Metadata, coordinators),
             new ReplicasService(_bootstrap, Replicas, Metadata),
@@ -279,7 +279,7 @@ public sealed class LocalBroker : IClusterAccess
         {
             Report = node.Find<INodeReports>() is { } reports ? reports.WriteAsync : null,
             UserGroups = _ldap?.Groups,
-            LeftTierStore = () => tierStore?.Left,
+            LeftTierStore = () => tierStore?.PreviousStores,
             TryCatchUpAsync = new MetadataCatchUp(Controller, node.Time).TryAsync,
             LogLevels = (node.Logs as StandardErrorLogs)?.Levels,
             ClientMetrics = _clientMetrics,
@@ -302,7 +302,7 @@ public sealed class LocalBroker : IClusterAccess
 
     /// <summary>A separate method, so that the client assembly is loaded only if auditing is on.</summary>
     private AuditService CreateAudit(AuditTrail audit, NodeContext node, KafkaPortsService ports) =>
-        new(audit, ClusterId, () => node.CreateClient(AuditTrail.Writer.Name), ports.HangUpAsync, node.Time, node.Log);
+        new(audit, ClusterId, () => node.CreateClient(AuditTrail.Writer.Name), ports.CloseClientConnectionsAsync, node.Time, node.Log);
 
     /// <summary>Used without the schema module. Rejects all records for topics that require a schema.</summary>
     private sealed class NoRecordSchemas : IRecordSchemas

@@ -84,7 +84,7 @@ internal sealed record NodeBootstrap(
         }
 
         IdleSettings.Log(configuration, logger);
-        new OpenAddresses(configuration, logger).CheckOthers();
+        new OpenAddresses(configuration, logger).CheckNonKafkaAddresses();
         var tls = ClusterTls.Of(configuration, time, logger);
         var transport = MetadataService.Bind(configuration, tls, time, logger);
         var system = await CreateSystemAsync(configuration, tls, transport, logs);

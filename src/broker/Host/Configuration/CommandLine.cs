@@ -12,7 +12,7 @@ public sealed record CommandLine(
     IReadOnlyList<KeyValuePair<string, string>> Settings,
     bool WantsHelp)
 {
-    private static readonly Dictionary<string, string> OwnOptions = new()
+    private static readonly Dictionary<string, string> SettingKeysByOption = new()
     {
         ["--data"] = NodeKeys.Data,
         ["--listen"] = NodeKeys.Listen,
@@ -64,7 +64,7 @@ public sealed record CommandLine(
         var portOptions = modules
             .SelectMany(module => module.Ports)
             .Select(port => KeyValuePair.Create(port.Option, port.Setting));
-        var options = OwnOptions.Concat(portOptions).ToDictionary();
+        var options = SettingKeysByOption.Concat(portOptions).ToDictionary();
         string? configFile = null;
         var settings = new List<KeyValuePair<string, string>>();
         var position = 0;

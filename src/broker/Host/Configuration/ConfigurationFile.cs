@@ -97,7 +97,7 @@ internal sealed partial record ConfigurationFile(
             List<string> warnings = [];
             foreach (var (key, value) in JavaProperties.Parse(text))
             {
-                if (names.IsOwn(key) || SettingTable.Broker.Find(key) is not null)
+                if (names.IsNodeSetting(key) || SettingTable.Broker.Find(key) is not null)
                 {
                     settings.Add(new(key, value.Trim()));
                 }

@@ -19,7 +19,7 @@ public sealed class GivenSettings
     private readonly Dictionary<(string Section, string Key), KeyValuePair<string, string>> _variables = [];
 
     /// <summary>The environment variables that the configuration file refers to in substitutions.</summary>
-    private readonly HashSet<string> _substituted = [];
+    private readonly HashSet<string> _substitutedVariables = [];
 
     /// <exception cref="StartupException">The file cannot be used, or a key is unknown.</exception>
     internal GivenSettings(CommandLine commandLine, IEnumerable<KeyValuePair<string, string>> environment)
@@ -37,7 +37,7 @@ public sealed class GivenSettings
 
         string? FindVariable(string name)
         {
-            _substituted.Add(name);
+            _substitutedVariables.Add(name);
             return environment.FirstOrDefault(variable => variable.Key == name).Value;
         }
     }
@@ -151,7 +151,7 @@ public sealed class GivenSettings
     {
         foreach (var (key, value) in settings)
         {
-            if (_names.FindOwnKey(key) is { } nodeKey)
+            if (_names.FindNodeKey(key) is { } nodeKey)
             {
                 AddNodeSetting(nodeKey, value);
             }
@@ -181,7 +181,7 @@ public sealed class GivenSettings
             {
                 Kafka[key] = value;
             }
-            else if (_names.FindOwnKeyForVariable(variable) is { } nodeKey)
+            else if (_names.FindNodeKeyForVariable(variable) is { } nodeKey)
             {
                 AddNodeSetting(nodeKey, value);
             }
@@ -205,7 +205,7 @@ public sealed class GivenSettings
     /// <summary>
     /// Whether a variable is used by a HOCON substitution, or by a config provider reference like <c>${env:NAME}</c>.
     /// </summary>
-    private bool IsVariableReferenced(string variable) => _substituted.Contains(variable)
+    private bool IsVariableReferenced(string variable) => _substitutedVariables.Contains(variable)
         || Kafka.Values.Concat(Own.Values).Any(value => value.Contains($":{variable}}}", StringComparison.Ordinal));
 
     private void AddNodeSetting(string key, string value)

@@ -79,7 +79,7 @@ internal static partial class IdleSettings
     }
 
     private static bool IsUnsupportedLoginHandler(NodeConfiguration configuration, string name) =>
-        name.EndsWith(LoginMechanisms.Handler, StringComparison.Ordinal)
+        name.EndsWith(LoginMechanisms.CallbackHandlerSetting, StringComparison.Ordinal)
         && !LoginMechanisms.IsLdap(configuration.Kafka.FindSet(name));
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The setting {Name} is stored. {Reason}")]

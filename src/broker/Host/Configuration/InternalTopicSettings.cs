@@ -16,7 +16,7 @@ internal static class InternalTopicSettings
     /// <summary>The smallest <c>segment.bytes</c> that a topic may have.</summary>
     private const int MinSegmentBytes = 1 << 20;
 
-    private static readonly string[] Topics =
+    private static readonly string[] SettingPrefixes =
         ["offsets.topic", "transaction.state.log", "share.coordinator.state.topic"];
 
     /// <param name="kafka">The broker settings, already validated individually. Modified in place.</param>
@@ -24,7 +24,7 @@ internal static class InternalTopicSettings
     public static List<string> Correct(Dictionary<string, string> kafka)
     {
         var corrections = new List<string>();
-        foreach (var prefix in Topics)
+        foreach (var prefix in SettingPrefixes)
         {
             CorrectSetting(
                 $"{prefix}.segment.bytes", bytes => Math.Max(bytes, MinSegmentBytes), "no topic has smaller segments");

@@ -186,9 +186,9 @@ public sealed record NodeConfiguration
                 EncodingNotices = [.. provided.Notices.Prepend(given.File.Notice).OfType<string>()],
             };
         }
-        catch (StartupException e) when (provided.Hide(e.Message) != e.Message)
+        catch (StartupException e) when (provided.Redact(e.Message) != e.Message)
         {
-            throw new StartupException(provided.Hide(e.Message));
+            throw new StartupException(provided.Redact(e.Message));
         }
     }
 

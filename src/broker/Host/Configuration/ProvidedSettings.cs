@@ -34,7 +34,7 @@ internal sealed class ProvidedSettings
     }
 
     /// <summary>Redacts the values that providers have supplied from a message.</summary>
-    public string Hide(string message) => _redactor.HideKnown(message);
+    public string Redact(string message) => _redactor.HideKnown(message);
 
     private void ResolveReferences(
         Dictionary<string, string> kafka,

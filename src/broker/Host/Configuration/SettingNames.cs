@@ -6,7 +6,7 @@ namespace Milena.Host.Configuration;
 /// <summary>The names of the settings that the host and a list of modules know, besides Kafka's.</summary>
 internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
 {
-    private const string OwnPrefix = "milena.";
+    private const string MilenaPrefix = "milena.";
 
     private readonly Dictionary<string, string> _aliases = modules.SelectMany(module => module.Aliases).ToDictionary();
 
@@ -25,7 +25,7 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     public IReadOnlyList<string> Keys => _keys;
 
     /// <summary>The keys that the block <c>kafka</c> and the variables <c>KAFKA_*</c> may set.</summary>
-    public IEnumerable<string> OfKafka => SettingTable.Broker.All.Select(setting => setting.Name)
+    public IEnumerable<string> KafkaKeys => SettingTable.Broker.All.Select(setting => setting.Name)
         .Concat(_aliases.Where(alias => alias.Value == $"kafka.{alias.Key}").Select(alias => alias.Key));
 
     public static string ToVariableName(string ownKey) => ownKey.Replace('.', '_').Replace('-', '_').ToUpperInvariant();
@@ -33,8 +33,8 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     public string DescribeUnknown(string key) => SettingTable.Broker.DescribeUnknown(key, _keys.Concat(_aliases.Keys));
 
     /// <summary>Whether a key belongs to the node, a module or Akka, and not to Kafka's broker.</summary>
-    public bool IsOwn(string key) =>
-        key.StartsWith(OwnPrefix, StringComparison.Ordinal)
+    public bool IsNodeSetting(string key) =>
+        key.StartsWith(MilenaPrefix, StringComparison.Ordinal)
         || key.StartsWith("akka.", StringComparison.Ordinal)
         || _aliases.ContainsKey(key)
         || FindSection(key) is not null;
@@ -44,9 +44,9 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
 
     /// <returns>The name in <see cref="GivenSettings.Own"/>; null for a key that belongs elsewhere.</returns>
     /// <exception cref="StartupException">The key begins with <c>milena.</c> and is unknown.</exception>
-    public string? FindOwnKey(string key)
+    public string? FindNodeKey(string key)
     {
-        if (!key.StartsWith(OwnPrefix, StringComparison.Ordinal))
+        if (!key.StartsWith(MilenaPrefix, StringComparison.Ordinal))
         {
             return _aliases.GetValueOrDefault(key);
         }
@@ -61,7 +61,7 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
 
     /// <summary>Maps a variable like <c>MILENA_REGISTRY_LISTEN</c> to its key, <c>milena.registry.listen</c>.</summary>
     /// <returns>The name in <see cref="GivenSettings.Own"/>; null if the variable names no such setting.</returns>
-    public string? FindOwnKeyForVariable(string variable)
+    public string? FindNodeKeyForVariable(string variable)
     {
         if (variable.StartsWith("MILENA_", StringComparison.Ordinal))
         {

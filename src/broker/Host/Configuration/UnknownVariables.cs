@@ -46,7 +46,7 @@ internal static partial class UnknownVariables
         // Clients and Kafka's scripts also use many KAFKA_ variables, so warn only of near misses. Bitnami's image
         // uses the prefix KAFKA_CFG_, so remove that part before comparing.
         var name = key.StartsWith("cfg.", StringComparison.Ordinal) ? key["cfg.".Length..] : key;
-        if (Spelling.FindMistyped(name, names.OfKafka) is not { } nearest)
+        if (Spelling.FindMistyped(name, names.KafkaKeys) is not { } nearest)
         {
             return null;
         }
@@ -57,7 +57,7 @@ internal static partial class UnknownVariables
     /// <summary>Also considers Kafka's settings, because users easily write MILENA_ instead of KAFKA_.</summary>
     private static string? FindNearestVariable(string name, SettingNames names)
     {
-        var variables = names.OfKafka.ToDictionary(key => key, ToKafkaVariableName);
+        var variables = names.KafkaKeys.ToDictionary(key => key, ToKafkaVariableName);
         foreach (var key in names.Keys)
         {
             variables[key["milena.".Length..]] = SettingNames.ToVariableName(key);

@@ -45,14 +45,14 @@ public sealed class DataDirectories : IDisposable
         }
     }
 
-    /// <inheritdoc cref="LogDirectory.Registered"/>
+    /// <inheritdoc cref="LogDirectory.RecordBrokerEpoch"/>
     public void Registered(long brokerEpoch)
     {
         foreach (var directory in Logs.All)
         {
             try
             {
-                directory.Registered(brokerEpoch);
+                directory.RecordBrokerEpoch(brokerEpoch);
             }
             catch (LogIOException)
             {

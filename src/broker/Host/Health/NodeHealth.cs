@@ -41,7 +41,7 @@ public sealed record BrokerHealth(
             Image(), BrokerId, MinInSync, [.. quorum.Voters.All.Select(voter => voter.Key.Id)], quorum.Replaced);
         if (!quorum.HasLeaderContact)
         {
-            return safety with { Reasons = safety.Reasons.Add(MetadataService.QuorumIsSilent) };
+            return safety with { Reasons = safety.Reasons.Add(MetadataService.NoLeaderContactMessage) };
         }
 
         return safety;

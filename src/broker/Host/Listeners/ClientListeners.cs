@@ -135,8 +135,8 @@ internal sealed class ClientListeners : IAsyncDisposable
     public IEnumerable<(string Listener, int Count)> Connections =>
         _running.Select(running => (running.Listener.Name, running.Socket.Connections));
 
-    /// <inheritdoc cref="ListenerSecurity.CertificateEnds"/>
-    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds => _security.CertificateEnds;
+    /// <inheritdoc cref="ListenerSecurity.CertificateExpirations"/>
+    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds => _security.CertificateExpirations;
 
     /// <summary>The listener for clients in this process; null until all ports are bound.</summary>
     public InProcessListener? InProcess { get; private set; }
@@ -230,11 +230,11 @@ internal sealed class ClientListeners : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         InProcess?.Dispose();
-        await HangUpAsync();
+        await CloseSocketsAsync();
     }
 
     /// <summary>Closes all network listeners and their connections. The in-process listener stays open.</summary>
-    public Task HangUpAsync()
+    public Task CloseSocketsAsync()
     {
         lock (_closeGate)
         {

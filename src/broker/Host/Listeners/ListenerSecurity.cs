@@ -25,7 +25,7 @@ internal sealed class ListenerSecurity(
     private readonly Dictionary<string, string> _appliedFingerprints = [];
 
     /// <summary>When the certificate of each listener with TLS expires.</summary>
-    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds
+    public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateExpirations
     {
         get
         {

@@ -57,7 +57,7 @@ public sealed class StandardErrorLogs(
             return WarningsOnly;
         }
 
-        return Levels.Of(category);
+        return Levels.GetOrCreateLogger(category);
     }
 
     /// <summary>

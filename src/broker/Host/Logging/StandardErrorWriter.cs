@@ -8,7 +8,7 @@ namespace Milena.Host;
 /// </summary>
 internal static partial class StandardErrorWriter
 {
-    private const int Descriptor = 2;
+    private const int StandardErrorDescriptor = 2;
 
     /// <summary>POLLOUT.</summary>
     private const short Writable = 4;
@@ -42,7 +42,7 @@ internal static partial class StandardErrorWriter
             return true;
         }
 
-        var request = new PollRequest { Descriptor = Descriptor, Events = Writable };
+        var request = new PollRequest { Descriptor = StandardErrorDescriptor, Events = Writable };
         var hasTimedOut = Poll(ref request, count: 1, (int)timeout.TotalMilliseconds) == 0;
         return !hasTimedOut;
     }

@@ -110,7 +110,7 @@ internal sealed class ClusterBootstrap(
     /// <summary>
     /// The settings that must match on all initial voters: the seed list, feature levels and cluster id.
     /// </summary>
-    private string BootstrapTerms
+    private string BootstrapSettings
     {
         get
         {
@@ -172,7 +172,7 @@ internal sealed class ClusterBootstrap(
 
     private async Task<ClusterIdentity> NegotiateIdentityAsync(Guid directoryId, CancellationToken cancel)
     {
-        self.IsEmpty(directoryId, BootstrapTerms);
+        self.IsEmpty(directoryId, BootstrapSettings);
         var seeds = configuration.Join.Where(address => address != configuration.ClusterListen).ToList();
         var timeout = configuration.Timeouts.QuorumRequest;
         var lastReportAt = time.GetTimestamp();
@@ -250,7 +250,7 @@ internal sealed class ClusterBootstrap(
             return null;
         }
 
-        RequireSameTerms(peers);
+        RequireSameBootstrapSettings(peers);
         if (peers.Count < responses.Length)
         {
             return null;
@@ -316,16 +316,16 @@ internal sealed class ClusterBootstrap(
     /// Fails if the seeds disagree. With different seed lists they would bootstrap different clusters. With different
     /// feature levels, the result would depend on which node wins the first election.
     /// </summary>
-    private void RequireSameTerms(List<HandshakeResponse> initialVoters)
+    private void RequireSameBootstrapSettings(List<HandshakeResponse> initialVoters)
     {
-        if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != BootstrapTerms)
+        if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != BootstrapSettings)
             is { } other)
         {
             var name = other.NodeId == NodeIdDecision.NoId
                 ? $"the node on {other.Quorum.Host}"
                 : $"node {other.NodeId}";
             throw new StartupException(
-                $"--join is {BootstrapTerms} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
+                $"--join is {BootstrapSettings} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
         }
 
         if (!HasNodeId && initialVoters.Find(initialVoter => !initialVoter.GivesIds) is { } olderNode)

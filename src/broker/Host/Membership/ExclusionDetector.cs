@@ -106,7 +106,7 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     public void OnQuarantined(Address by)
     {
         _quarantinedBy.Add(by);
-        if (_quarantinedBy.IsMajority([.. GetOtherBrokerAddresses(_ => true)]))
+        if (_quarantinedBy.IsRejectedByMajority([.. GetOtherBrokerAddresses(_ => true)]))
         {
             node.Rejoin("most of the others have downed this node");
         }
@@ -120,7 +120,7 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     {
         if (status.HasLeaderContact
             && IsFenced
-            && _quarantinedBy.IsAny(GetOtherBrokerAddresses(broker => !broker.Fenced)))
+            && _quarantinedBy.IsRejectedByAny(GetOtherBrokerAddresses(broker => !broker.Fenced)))
         {
             node.Rejoin("a node of the cluster has downed this node");
         }

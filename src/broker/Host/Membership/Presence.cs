@@ -59,7 +59,7 @@ internal static class NodeAddress
 /// </remarks>
 internal sealed class Presence
 {
-    private readonly HashSet<Address> _reached = [];
+    private readonly HashSet<Address> _reachable = [];
     private readonly HashSet<UniqueAddress> _unreachable = [];
     private readonly QuorumStatus _quorum;
 
@@ -73,7 +73,7 @@ internal sealed class Presence
         {
             if (IsMemberReachable(cluster, state, member.Address))
             {
-                _reached.Add(member.Address);
+                _reachable.Add(member.Address);
             }
             else if (member.Address != cluster.SelfAddress)
             {
@@ -82,7 +82,7 @@ internal sealed class Presence
         }
 
         // This node always reaches itself, also before it is in a cluster.
-        _reached.Add(cluster.SelfAddress);
+        _reachable.Add(cluster.SelfAddress);
     }
 
     /// <summary>Members that heartbeats do not reach, regardless of quorum traffic.</summary>
@@ -92,7 +92,7 @@ internal sealed class Presence
 
     /// <summary>Whether the broker's registered Akka address is reachable.</summary>
     public bool IsReachable(BrokerRegistration broker) =>
-        NodeAddress.Of(broker) is { } address && _reached.Contains(address);
+        NodeAddress.Of(broker) is { } address && _reachable.Contains(address);
 
     /// <summary>
     /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so

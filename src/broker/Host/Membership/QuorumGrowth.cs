@@ -18,7 +18,7 @@ namespace Milena.Host.Membership;
 /// </remarks>
 internal static class QuorumGrowth
 {
-    public const int Voters = 3;
+    public const int TargetVoterCount = 3;
 
     /// <summary>
     /// An observer that has not caught up with the leader's log within this time is not added: it is away, or far
@@ -32,7 +32,7 @@ internal static class QuorumGrowth
     /// </summary>
     public static IReadOnlyList<ReplicaKey> FindEligibleObservers(QuorumStatus status)
     {
-        if (status.Role != QuorumRole.Leader || status.Voters.Count >= Voters)
+        if (status.Role != QuorumRole.Leader || status.Voters.Count >= TargetVoterCount)
         {
             return [];
         }
@@ -104,7 +104,7 @@ internal static class QuorumGrowth
         replica.LastCaughtUpTimestampMs >= status.AtMs - MaxLagMs;
 
     private static bool CanReachVoterTarget(QuorumStatus status, int candidateCount) =>
-        status.Voters.Count + candidateCount >= Voters;
+        status.Voters.Count + candidateCount >= TargetVoterCount;
 }
 
 /// <summary>

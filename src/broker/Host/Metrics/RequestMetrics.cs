@@ -60,7 +60,7 @@ internal sealed class RequestMetrics(KafkaPortsService ports) : IMetricsSource
 
     private static void WriteApiTimes(MetricsText text, IGrouping<ApiKey, RequestTimes.Kind> api, RequestPart part)
     {
-        var readings = api.Select(kind => (kind.IsOfFollowers, Reading: kind[part].Read())).ToList();
+        var readings = api.Select(kind => (kind.IsFollowerFetch, Reading: kind[part].Read())).ToList();
         var total = readings.Select(entry => entry.Reading).Aggregate((sum, reading) => sum.With(reading));
         WriteSummary(text, $"{api.Key}", total);
         if (api.Key != ApiKey.Fetch)

@@ -26,7 +26,7 @@ internal sealed class TrafficMetrics(BrokerTraffic traffic, MetadataStore metada
     public void Write(MetricsText text)
     {
         // Drop the counters of deleted topics.
-        traffic.Keep(metadata.Current.TopicsByName.ContainsKey);
+        traffic.RemoveDeletedTopics(metadata.Current.TopicsByName.ContainsKey);
         var topics = traffic.Topics.OrderBy(topic => topic.Key, StringComparer.Ordinal).ToList();
         foreach (var (name, help, getCount) in Counts)
         {

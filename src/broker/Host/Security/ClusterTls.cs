@@ -54,7 +54,7 @@ internal sealed class ClusterTls
     }
 
     /// <summary>When this node's certificate expires.</summary>
-    public DateTimeOffset CertificateEnd => _stores.Current.Identity!.TargetCertificate.NotAfter;
+    public DateTimeOffset CertificateExpiration => _stores.Current.Identity!.TargetCertificate.NotAfter;
 
     /// <summary>The TLS setup for Akka remoting. Akka reads the certificate only once, so it misses renewals.</summary>
     public DotNettySslSetup Akka => new(

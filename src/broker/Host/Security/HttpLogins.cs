@@ -32,7 +32,7 @@ internal sealed class HttpLogins(
     private const string Bearer = "Bearer";
 
     /// <summary>The mechanism name of a certificate login in audit events.</summary>
-    public const string ByCertificate = "SSL";
+    public const string CertificateMechanism = "SSL";
 
     /// <summary>
     /// The authentication scheme of in-process clients. Their tokens are known only inside this process.
@@ -68,15 +68,15 @@ internal sealed class HttpLogins(
     /// Issues a token with which an in-process client acts as a user or a service. It is valid until it is revoked.
     /// </summary>
     /// <returns>The value for the client's <c>Authorization</c> header.</returns>
-    public string Issue(Requester requester)
+    public string IssueToken(Requester requester)
     {
         var token = Convert.ToHexString(RandomNumberGenerator.GetBytes(TokenBytes));
         _inProcessTokens[token] = requester;
         return $"{InProcessScheme} {token}";
     }
 
-    /// <param name="authorization">A value that <see cref="Issue"/> returned.</param>
-    public void Forget(string authorization) =>
+    /// <param name="authorization">A value that <see cref="IssueToken"/> returned.</param>
+    public void RevokeToken(string authorization) =>
         _inProcessTokens.TryRemove(authorization[(InProcessScheme.Length + 1)..], out _);
 
     public async ValueTask<HttpCaller?> LogInAsync(
@@ -120,7 +120,7 @@ internal sealed class HttpLogins(
             return new HttpCaller(principal, host, authorizer);
         }
 
-        var mechanism = authorization is null ? ByCertificate : GetMechanismName(scheme);
+        var mechanism = authorization is null ? CertificateMechanism : GetMechanismName(scheme);
         await RejectAsync(host, mechanism, login.Error!, cancellation);
         return null;
     }

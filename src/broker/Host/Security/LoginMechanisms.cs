@@ -30,7 +30,7 @@ internal sealed class LoginMechanisms(
         (user, origin) => HasClusterPermission(authorizer, isBroker, user, origin.Host, Operation.Alter));
 
     /// <summary>The setting that enables LDAP password checks for PLAIN, as on Confluent's brokers.</summary>
-    public const string Handler = "sasl.server.callback.handler.class";
+    public const string CallbackHandlerSetting = "sasl.server.callback.handler.class";
 
     private const string Plain = "PLAIN";
     private const string Bearer = "OAUTHBEARER";
@@ -47,7 +47,7 @@ internal sealed class LoginMechanisms(
     public BrokerLogin? Brokers { get; init; }
 
     /// <summary>
-    /// The LDAP directory that verifies passwords if <see cref="Handler"/> selects it; null if none is configured.
+    /// The LDAP directory that verifies passwords if <see cref="CallbackHandlerSetting"/> selects it; null if none is configured.
     /// </summary>
     public IPasswords? Directory { get; init; }
 
@@ -98,7 +98,7 @@ internal sealed class LoginMechanisms(
     /// <exception cref="FormatException">No user could log in.</exception>
     public IPasswords PasswordsFor(Func<string, string?> find)
     {
-        if (!HasClusterUsers && !HasOtherUsers(find))
+        if (!HasClusterUsers && !HasJaasOrLdapUsers(find))
         {
             throw new FormatException(
                 $"Without the broker role, a node does not know the users of its cluster. Name users in listener.name.http.plain.{Jaas}, "
@@ -113,8 +113,8 @@ internal sealed class LoginMechanisms(
     /// Returns the cluster's SCRAM users if they are the only users; null if there are JAAS or LDAP users.
     /// </summary>
     /// <param name="find">Looks up a setting for the PLAIN mechanism.</param>
-    public ScramUsers? ExclusiveUsers(ScramHash hash, Func<string, string?> find) =>
-        HasOtherUsers(find) ? null : _users.Single(users => users.Hash == hash);
+    public ScramUsers? GetScramUsersIfExclusive(ScramHash hash, Func<string, string?> find) =>
+        HasJaasOrLdapUsers(find) ? null : _users.Single(users => users.Hash == hash);
 
     private static bool HasClusterPermission(
         IAuthorizer authorizer, Func<string, bool>? isBroker, Principal user, string host, Operation operation)
@@ -127,14 +127,14 @@ internal sealed class LoginMechanisms(
         return authorizer.IsAllowed(user, host, operation, Resource.Cluster);
     }
 
-    private static bool HasOtherUsers(Func<string, string?> find) =>
-        ParseJaasUsers(find(Jaas)).Any() || IsLdap(find(Handler));
+    private static bool HasJaasOrLdapUsers(Func<string, string?> find) =>
+        ParseJaasUsers(find(Jaas)).Any() || IsLdap(find(CallbackHandlerSetting));
 
     private IMechanism CreateMechanism(Listener listener, string name, Func<string, string?> find) => name switch
     {
         Plain =>
             new PlainMechanism(CreatePasswords(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
-        Bearer => new OAuthBearerMechanism(TokensOf(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
+        Bearer => new OAuthBearerMechanism(CreateTokenValidator(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
         _ when _users.FirstOrDefault(user => user.Hash.MechanismName() == name) is { } known =>
             new ScramMechanism(known, _services, Delegated),
         _ => throw new FormatException(
@@ -160,14 +160,14 @@ internal sealed class LoginMechanisms(
             .Select(user => user.Key)
             .ToHashSet();
         var localPasswords = CreateLocalPasswords(configured, brokers);
-        if (!IsLdap(find(Handler)))
+        if (!IsLdap(find(CallbackHandlerSetting)))
         {
             return localPasswords;
         }
 
         if (Directory is null)
         {
-            throw new FormatException($"{Handler} asks for LDAP, and {LdapSettings.Url} is not set.");
+            throw new FormatException($"{CallbackHandlerSetting} asks for LDAP, and {LdapSettings.Url} is not set.");
         }
 
         return new OwnOrDirectoryPasswords(IsLocalUser, localPasswords, Directory);
@@ -202,7 +202,7 @@ internal sealed class LoginMechanisms(
             .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));
 
     /// <param name="find">Looks up a setting for the OAUTHBEARER mechanism.</param>
-    public static TokenRules RulesOf(Func<string, string?> find) => new()
+    public static TokenRules ReadTokenRules(Func<string, string?> find) => new()
     {
         Issuer = find("sasl.oauthbearer.expected.issuer"),
         Audiences = SettingDefinition.SplitList(find("sasl.oauthbearer.expected.audience") ?? ""),
@@ -216,9 +216,9 @@ internal sealed class LoginMechanisms(
     /// <param name="isLocal">Whether only this machine can reach the listener, which allows unsigned tokens.</param>
     /// <param name="find">Looks up a setting for the OAUTHBEARER mechanism.</param>
     /// <exception cref="FormatException">A setting is missing or invalid.</exception>
-    public ITokens TokensOf(bool isLocal, Func<string, string?> find)
+    public ITokens CreateTokenValidator(bool isLocal, Func<string, string?> find)
     {
-        var rules = RulesOf(find);
+        var rules = ReadTokenRules(find);
         if (find("sasl.oauthbearer.jwks.endpoint.url") is not { Length: > 0 } address)
         {
             if (!isLocal)

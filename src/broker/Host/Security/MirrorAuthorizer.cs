@@ -13,7 +13,7 @@ public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, 
 {
     public const string ServiceName = "mirror";
 
-    private static readonly Principal Supervisor = Principal.Service(ServiceName);
+    private static readonly Principal MirrorPrincipal = Principal.Service(ServiceName);
 
     public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
         IsNeededByMirrors(principal, operation, resource) || rules.IsAllowed(principal, host, operation, resource);
@@ -24,7 +24,7 @@ public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, 
 
     private bool IsNeededByMirrors(Principal principal, Operation operation, Resource resource)
     {
-        if (principal != Supervisor || metadata.Current.Mirrors is not { IsEmpty: false } mirrors)
+        if (principal != MirrorPrincipal || metadata.Current.Mirrors is not { IsEmpty: false } mirrors)
         {
             return false;
         }

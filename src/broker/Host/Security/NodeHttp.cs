@@ -71,7 +71,7 @@ public sealed class NodeHttp
                 if (configuration.Http.Authentication.Contains("bearer"))
                 {
                     // Unsigned tokens are never accepted: a service on 127.0.0.1 is often reached through a proxy.
-                    tokens = mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER"));
+                    tokens = mechanisms.CreateTokenValidator(isLocal: false, name => Find(name, "OAUTHBEARER"));
                 }
 
                 var delay = TimeSpan.FromMilliseconds(
@@ -84,14 +84,14 @@ public sealed class NodeHttp
                         Protocol = (protocol, auditName),
                     };
 
-                TokenRules = LoginMechanisms.RulesOf(name => Find(name, "OAUTHBEARER"));
+                TokenRules = LoginMechanisms.ReadTokenRules(name => Find(name, "OAUTHBEARER"));
                 _logins = CreateLogins("HTTP", "http");
                 _loginsFor = (protocol, auditName) =>
                 {
                     var logins = CreateLogins(protocol, auditName);
                     var scram = passwords is null
                         ? null
-                        : mechanisms.ExclusiveUsers(ScramHash.Sha256, name => Find(name, "PLAIN"));
+                        : mechanisms.GetScramUsersIfExclusive(ScramHash.Sha256, name => Find(name, "PLAIN"));
                     return new ProtocolLogins(
                         logins, authorizer, logins.RejectAsync, passwords is not null, tokens is not null, scram);
                 };
@@ -209,7 +209,7 @@ public sealed class NodeHttp
         {
             if (error is not null)
             {
-                _logins!.Reject(host, HttpLogins.ByCertificate, error);
+                _logins!.Reject(host, HttpLogins.CertificateMechanism, error);
             }
         },
         takesOwn: true);
@@ -273,7 +273,7 @@ public sealed class NodeHttp
         public OwnHandler(HttpLogins? logins, Requester user, ServerTls? tls)
         {
             _logins = logins;
-            _authorization = logins?.Issue(user);
+            _authorization = logins?.IssueToken(user);
             InnerHandler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
             {
                 DrainsAbandonedResponses = false,
@@ -296,7 +296,7 @@ public sealed class NodeHttp
         {
             if (disposing && _authorization is not null)
             {
-                _logins!.Forget(_authorization);
+                _logins!.RevokeToken(_authorization);
             }
 
             base.Dispose(disposing);

@@ -14,7 +14,7 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
 {
     /// <summary>Checks all addresses except the Kafka listeners, which <see cref="ListenerSecurity"/> checks.</summary>
     /// <exception cref="StartupException">An address is open although that is forbidden.</exception>
-    public void CheckOthers()
+    public void CheckNonKafkaAddresses()
     {
         CheckClusterAddresses();
         CheckMetricsAddress();

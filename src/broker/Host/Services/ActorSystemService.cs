@@ -67,5 +67,5 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
         }
     }
 
-    private void RestartDownedNode() => terminator.StartAgain("the others have downed this node");
+    private void RestartDownedNode() => terminator.RequestRestart("the others have downed this node");
 }

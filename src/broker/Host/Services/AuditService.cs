@@ -16,7 +16,7 @@ internal sealed class AuditService(
     AuditTrail trail, string clusterId, Func<MilenaClient> connect, Func<Task> closeClientConnections, TimeProvider time, ILogger log)
     : INodeService
 {
-    private const int MaxConcurrency = 500;
+    private const int MaxEventsInFlight = 500;
     private const int MaxReplicas = 3;
 
     private static readonly TimeSpan Retention = TimeSpan.FromDays(90);
@@ -25,7 +25,7 @@ internal sealed class AuditService(
 
     /// <summary>How long a stopping node keeps trying to write the queued events.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan PauseAtStop = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan BackoffWhileStopping = TimeSpan.FromMilliseconds(200);
 
     private static readonly KeyValuePair<string, byte[]?>[] Headers =
         [new(CloudEvents.ContentTypeHeader, System.Text.Encoding.UTF8.GetBytes(CloudEvents.ContentType))];
@@ -37,8 +37,8 @@ internal sealed class AuditService(
     /// <summary>Events that were taken from the audit trail's queue, but are not acknowledged yet.</summary>
     private List<Unwritten> _unwritten = [];
     private Task _writing = Task.CompletedTask;
-    private long _droppedInEvents;
-    private long _droppedInLog;
+    private long _dropsReportedInEvents;
+    private long _dropsReportedInLog;
     private long? _droppedReportedAt;
     private long? _waitingReportedAt;
 
@@ -154,12 +154,12 @@ internal sealed class AuditService(
     /// </exception>
     private async Task WritePendingEventsAsync(Producer producer)
     {
-        while (_unwritten.Count < MaxConcurrency && trail.Waiting.TryRead(out var auditEvent))
+        while (_unwritten.Count < MaxEventsInFlight && trail.Waiting.TryRead(out var auditEvent))
         {
             var dropped = trail.Dropped;
-            var newlyDropped = dropped - _droppedInEvents;
+            var newlyDropped = dropped - _dropsReportedInEvents;
             _unwritten.Add(new Unwritten(_events.Write(auditEvent, newlyDropped), newlyDropped));
-            _droppedInEvents = dropped;
+            _dropsReportedInEvents = dropped;
         }
 
         var sent = _unwritten.ConvertAll(unwritten =>
@@ -173,7 +173,7 @@ internal sealed class AuditService(
             var rejected = _unwritten.Where((_, index) => IsRejected(sent[index])).ToList();
             trail.Drop(rejected.Count);
             // A rejected event also carried a count of earlier drops. Have the next event report that count again.
-            _droppedInEvents -= rejected.Sum(unwritten => unwritten.Dropped);
+            _dropsReportedInEvents -= rejected.Sum(unwritten => unwritten.Dropped);
             _unwritten =
             [
                 .. _unwritten.Where((_, index) => !sent[index].IsCompletedSuccessfully && !IsRejected(sent[index])),
@@ -222,7 +222,7 @@ internal sealed class AuditService(
     {
         if (_stopping.IsCancellationRequested)
         {
-            await Task.Delay(PauseAtStop, time, _killed.Token);
+            await Task.Delay(BackoffWhileStopping, time, _killed.Token);
         }
         else
         {
@@ -241,16 +241,16 @@ internal sealed class AuditService(
     private void ReportDropped(string reason, bool isUrgent)
     {
         var dropped = trail.Dropped;
-        if (dropped <= _droppedInLog)
+        if (dropped <= _dropsReportedInLog)
         {
             return;
         }
 
         if (isUrgent || IsLogLineDue(_droppedReportedAt))
         {
-            NodeLog.AuditDropped(log, dropped - _droppedInLog, reason);
+            NodeLog.AuditDropped(log, dropped - _dropsReportedInLog, reason);
             _droppedReportedAt = time.GetTimestamp();
-            _droppedInLog = dropped;
+            _dropsReportedInLog = dropped;
         }
     }
 }

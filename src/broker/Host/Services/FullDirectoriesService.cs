@@ -64,7 +64,7 @@ internal sealed partial class FullDirectoriesService(
         }
 
         await lifecycle.LeaveToOthersAsync(lifecycle.HandOverTimeout);
-        terminator.StartAgain($"The log directory '{path}' has space again.");
+        terminator.RequestRestart($"The log directory '{path}' has space again.");
     }
 
     /// <returns>Null if the disk has failed. The log directory reports that failure itself.</returns>

@@ -67,11 +67,11 @@ internal sealed class KafkaPortsService(
     }
 
     /// <summary>Closes the clients' connections. Clients in the node's own process can still send requests.</summary>
-    public async Task HangUpAsync()
+    public async Task CloseClientConnectionsAsync()
     {
         if (_listeners is { } listeners)
         {
-            await listeners.HangUpAsync();
+            await listeners.CloseSocketsAsync();
         }
     }
 

@@ -38,14 +38,14 @@ internal sealed class MembershipService(
             link,
             contact,
             time,
-            terminator.StartAgain,
-            terminator.Reject);
+            terminator.RequestRestart,
+            terminator.FailAsMisconfigured);
         _membership = node.System.ActorOf(MembershipActor.Props(dependencies), "membership");
         var quorumGrowthProps = QuorumGrowthActor.Props(
             metadata.Quorum,
             metadata.Store,
             node.Identity.ClusterId,
-            metadata.Vote,
+            metadata.Eligibility,
             node.Configuration.Timeouts.QuorumRequest);
         node.System.ActorOf(quorumGrowthProps, "quorum-growth");
         return Task.CompletedTask;

@@ -25,7 +25,7 @@ namespace Milena.Host.Services;
 internal sealed class MetadataService : INodeService, IMetadataLogListener
 {
     public const string ServiceName = "metadata";
-    public const string QuorumIsSilent = "It hears from no leader of the metadata quorum";
+    public const string NoLeaderContactMessage = "It hears from no leader of the metadata quorum";
 
     /// <summary>The number of metadata log segments that stay open even when file descriptors run out.</summary>
     /// <remarks>A single failed append or read would take this node out of the quorum.</remarks>
@@ -50,7 +50,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         _logger = logger;
         _terminator = terminator;
         Controller = new ControllerClient { Timeouts = node.Configuration.Timeouts };
-        Vote = new VoterEligibility(
+        Eligibility = new VoterEligibility(
             PhysicalDisk.Instance, node.Directories.Metadata.FullPath, node.Configuration.Kafka);
         IdleSettings.Watch(Store, node.Configuration.NodeId, logger);
         _snapshots = new SnapshotGenerator(
@@ -62,7 +62,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// <summary>Needs the actor system, because the controller is an actor.</summary>
     public IReadOnlyList<string> After => [ActorSystemService.ServiceName];
 
-    public string? Problem => Status.HasLeaderContact ? null : QuorumIsSilent;
+    public string? Problem => Status.HasLeaderContact ? null : NoLeaderContactMessage;
 
     public MetadataStore Store { get; } = new();
 
@@ -72,7 +72,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
 
     public QuorumStatus Status => _log.Status;
 
-    public VoterEligibility Vote { get; }
+    public VoterEligibility Eligibility { get; }
 
     /// <summary>
     /// Binds the quorum's port. An explicitly configured port must be free. If the default port is in use, a standalone
@@ -159,7 +159,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// </summary>
     public Task StartAsync(CancellationToken stopping)
     {
-        _node.Self.Knows(() => Status, () => Vote.CanBecomeVoter(Status), Controller);
+        _node.Self.Knows(() => Status, () => Eligibility.CanBecomeVoter(Status), Controller);
         return Task.CompletedTask;
     }
 
@@ -212,7 +212,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         if (MetadataDamagedException.IsCauseOf(cause))
         {
             // Restart, because opening the metadata files repairs them.
-            _terminator.StartAgain($"Its metadata files are damaged: {cause!.Message}");
+            _terminator.RequestRestart($"Its metadata files are damaged: {cause!.Message}");
         }
         else if (cause is not null)
         {

@@ -28,7 +28,7 @@ internal sealed class TierStoreService(IDisk disk, string directory, string curr
     public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
 
     /// <summary>The store that was used before, and still has old records; null for none.</summary>
-    public string? Left => _previousStores;
+    public string? PreviousStores => _previousStores;
 
     public Task StartAsync(CancellationToken stopping)
     {

@@ -41,7 +41,7 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     /// Broker settings that are synonyms, such as the same time in ms and in hours. Each name maps to all of them; the
     /// first one set wins.
     /// </summary>
-    private static readonly FrozenDictionary<string, IReadOnlyList<string>> Families = SettingTable.Topic.All
+    private static readonly FrozenDictionary<string, IReadOnlyList<string>> SynonymsByName = SettingTable.Topic.All
         .SelectMany(definition => definition.BrokerSynonyms, (definition, name) => (name, definition.BrokerSynonyms))
         .ToFrozenDictionary(entry => entry.name, entry => entry.BrokerSynonyms);
 
@@ -119,7 +119,7 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     /// </summary>
     private List<ConfigSynonym> ListBrokerSynonyms(MetadataImage image, string name)
     {
-        var family = Families.GetValueOrDefault(name) ?? [name];
+        var family = SynonymsByName.GetValueOrDefault(name) ?? [name];
         var defaults = family.Select(
             member => new ConfigSynonym(member, DynamicBrokerSettings.Find(member)!.Default, ConfigSource.Default))
             .Where(synonym => synonym.Value is not null);

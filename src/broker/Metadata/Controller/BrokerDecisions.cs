@@ -50,7 +50,7 @@ public static class RegisterBrokerDecision
 
         // The image may still show the previous incarnation as leader. If it did not close its logs, it may also lack
         // records that it acknowledged.
-        var changes = context.Changes(image, id => id != request.BrokerId);
+        var changes = context.CreatePartitionChanges(image, id => id != request.BrokerId);
         records.AddRange(
             HasShutDownCleanly(image, request)
                 ? changes.BrokerLeft(request.BrokerId)
@@ -120,7 +120,7 @@ public static class RegisterBrokerDecision
             return ErrorCode.DuplicateBrokerRegistration;
         }
 
-        return HasLostAllDirectories(before, request) && IsLastHolderAmongOthers(image, request.BrokerId)
+        return HasLostAllDirectories(before, request) && HoldsOnlyCompleteReplica(image, request.BrokerId)
             ? ErrorCode.InvalidRegistration
             : ErrorCode.None;
     }
@@ -133,7 +133,7 @@ public static class RegisterBrokerDecision
     /// would be elected, and the other replicas would truncate what they still hold. If the disks are really lost, the
     /// operator can first unregister the broker (UnregisterBroker) or elect another replica uncleanly.
     /// </summary>
-    private static bool IsLastHolderAmongOthers(MetadataImage image, int brokerId) => image.TopicsById.Values.Any(
+    private static bool HoldsOnlyCompleteReplica(MetadataImage image, int brokerId) => image.TopicsById.Values.Any(
         topic => topic.Partitions.Any(
             partition => partition.Replicas.Length > 1 && partition.Holders is [var last] && last == brokerId));
 
@@ -293,7 +293,7 @@ public static class BrokerHeartbeatDecision
                     BrokerEpoch = broker.Epoch,
                     LogDirs = [.. online],
                 },
-                .. context.Changes(updatedImage, mayLead: _ => true).DirectoriesFailed(broker.Id),
+                .. context.CreatePartitionChanges(updatedImage, mayLead: _ => true).DirectoriesFailed(broker.Id),
             ],
             new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
@@ -308,7 +308,7 @@ public static class BrokerHeartbeatDecision
         return
         [
             new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = SetFlag },
-            .. context.Changes(image, id => id != broker.Id).BrokerLeft(broker.Id),
+            .. context.CreatePartitionChanges(image, id => id != broker.Id).BrokerLeft(broker.Id),
         ];
     }
 
@@ -319,7 +319,7 @@ public static class BrokerHeartbeatDecision
         return
         [
             new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch, Fenced = ClearFlag },
-            .. context.Changes(unfenced, mayLead: _ => true).OnBrokerActive(broker.Id),
+            .. context.CreatePartitionChanges(unfenced, mayLead: _ => true).OnBrokerActive(broker.Id),
         ];
     }
 
@@ -337,7 +337,7 @@ public static class BrokerHeartbeatDecision
                 BrokerEpoch = broker.Epoch,
                 InControlledShutdown = ClearFlag,
             },
-            .. context.Changes(updatedImage, mayLead: _ => true).OnBrokerActive(broker.Id),
+            .. context.CreatePartitionChanges(updatedImage, mayLead: _ => true).OnBrokerActive(broker.Id),
         ];
     }
 
@@ -360,7 +360,7 @@ public static class BrokerHeartbeatDecision
                 BrokerEpoch = broker.Epoch,
                 InControlledShutdown = SetFlag,
             },
-            .. context.Changes(image, id => id != broker.Id).BrokerLeft(broker.Id),
+            .. context.CreatePartitionChanges(image, id => id != broker.Id).BrokerLeft(broker.Id),
         ];
     }
 }
@@ -379,7 +379,7 @@ public static class UnregisterBrokerDecision
             });
         }
 
-        var records = context.Changes(image, id => id != broker.Id).BrokerLostRecords(broker.Id).ToList();
+        var records = context.CreatePartitionChanges(image, id => id != broker.Id).BrokerLostRecords(broker.Id).ToList();
         records.Add(new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch });
         if (BalancerSettings.IsLeaving(image, broker.Id))
         {

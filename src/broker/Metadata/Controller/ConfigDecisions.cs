@@ -114,12 +114,12 @@ public static class AlterConfigsDecision
         var changes = new List<IMessage>();
         if (records.Exists(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas }))
         {
-            changes.AddRange(context.Changes(image.With(records), _ => true).EligibilityChanged());
+            changes.AddRange(context.CreatePartitionChanges(image.With(records), _ => true).EligibilityChanged());
         }
 
         if (records.Exists(record => record is ConfigRecord { Name: "unclean.leader.election.enable" }))
         {
-            changes.AddRange(context.Changes(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
+            changes.AddRange(context.CreatePartitionChanges(image.With([.. records, .. changes]), _ => true).ElectMissingLeaders());
         }
 
         // A fork records where a topic diverged from its mirror's source after a forced cutover. Sinks reload the

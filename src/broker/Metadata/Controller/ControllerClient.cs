@@ -58,7 +58,7 @@ public sealed class ControllerClient
     public async Task<TResponse> RequestAsync<TResponse>(IRequestMessage request, TimeSpan timeout)
         where TResponse : IResponseMessage
     {
-        var decision = DecideHere(request) ?? SendToAnotherNode(request);
+        var decision = TrySendToLocalController(request) ?? SendToAnotherNode(request);
         return (TResponse)await decision.WaitAsync(timeout);
     }
 
@@ -66,7 +66,7 @@ public sealed class ControllerClient
     /// Null where the controller does not run on this node. The task fails as <see cref="RequestAsync"/> does, without
     /// a timeout.
     /// </returns>
-    internal Task<IResponseMessage>? DecideHere(IRequestMessage request) =>
+    internal Task<IResponseMessage>? TrySendToLocalController(IRequestMessage request) =>
         _local is { } local ? DecideAsync(local, request) : null;
 
     private static async Task<IResponseMessage> DecideAsync(Local local, IRequestMessage request)

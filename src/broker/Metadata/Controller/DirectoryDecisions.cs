@@ -69,7 +69,7 @@ public static class AssignReplicasToDirsDecision
         // This special directory id reports that the replica's disk is full.
         if (directory == DirectoryIds.NoSpace)
         {
-            if (context.Changes(image, _ => true).OnDiskFull(topic, index, partition, broker.Id) is { } diskFullChange)
+            if (context.CreatePartitionChanges(image, _ => true).OnDiskFull(topic, index, partition, broker.Id) is { } diskFullChange)
             {
                 records.Add(diskFullChange);
             }
@@ -86,7 +86,7 @@ public static class AssignReplicasToDirsDecision
         {
             Directories = partition.Directories.SetItem(partition.Replicas.IndexOf(broker.Id), directory),
         };
-        var changes = context.Changes(image, mayLead: _ => true);
+        var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
         var previousDirectory = partition.DirectoryOf(broker.Id);
         PartitionChangeRecord? record;
         if (!broker.IsOnline(directory))

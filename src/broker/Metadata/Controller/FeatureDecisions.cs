@@ -145,7 +145,7 @@ public static class UpdateFeaturesDecision
         return (Features.KeepsEligibleLeaders(image), Features.KeepsEligibleLeaders(updated)) switch
         {
             (false, true) => UnifyMinInSyncReplicas(image, context),
-            (true, false) => context.Changes(updated, mayLead: _ => true).EligibilityChanged(),
+            (true, false) => context.CreatePartitionChanges(updated, mayLead: _ => true).EligibilityChanged(),
             _ => [],
         };
     }

@@ -9,12 +9,12 @@ namespace Milena.Metadata.Controller;
 /// </summary>
 public static class InitialFeatures
 {
-    private const short FirstLevel = 7;
+    private const short FirstMetadataVersion = 7;
 
     /// <summary>The lowest metadata.version whose records hold eligible leader replicas.</summary>
-    private const short EligibleLeadersNeed = 23;
+    private const short MinVersionForEligibleLeaders = 23;
 
-    /// <summary>Kafka's names for the levels of metadata.version, from <see cref="FirstLevel"/> on.</summary>
+    /// <summary>Kafka's names for the levels of metadata.version, from <see cref="FirstMetadataVersion"/> on.</summary>
     private static readonly string[] Releases =
     [
         "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0", "3.7-IV1",
@@ -27,7 +27,7 @@ public static class InitialFeatures
     /// For each feature, the first metadata.version at which a new Kafka cluster gets the feature's highest level.
     /// With an earlier metadata.version, the level is 0.
     /// </summary>
-    private static readonly Dictionary<string, short> Since = new()
+    private static readonly Dictionary<string, short> DefaultSinceVersion = new()
     {
         [Features.GroupVersionName] = 22,
         [Features.TransactionVersionName] = 24,
@@ -58,10 +58,10 @@ public static class InitialFeatures
             }
         }
 
-        if (levels[Features.EligibleLeadersName] > 0 && version < EligibleLeadersNeed)
+        if (levels[Features.EligibleLeadersName] > 0 && version < MinVersionForEligibleLeaders)
         {
             throw new FormatException(
-                $"{Features.EligibleLeadersName}=1 needs the release {Releases[EligibleLeadersNeed - FirstLevel]} or later.");
+                $"{Features.EligibleLeadersName}=1 needs the release {Releases[MinVersionForEligibleLeaders - FirstMetadataVersion]} or later.");
         }
 
         return levels;
@@ -74,7 +74,7 @@ public static class InitialFeatures
             return metadataVersion;
         }
 
-        return metadataVersion >= Since.GetValueOrDefault(feature.Name) ? feature.Max : feature.Min;
+        return metadataVersion >= DefaultSinceVersion.GetValueOrDefault(feature.Name) ? feature.Max : feature.Min;
     }
 
     private static short ParseReleaseLevel(string release)
@@ -87,7 +87,7 @@ public static class InitialFeatures
             throw new FormatException($"'{release}' is no release from {Releases[0]} to {Releases[^1]}.");
         }
 
-        return (short)(FirstLevel + index);
+        return (short)(FirstMetadataVersion + index);
     }
 
     private static (string Name, short Level) ParseFeatureLevel(string entry)

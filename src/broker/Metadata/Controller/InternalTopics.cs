@@ -77,7 +77,7 @@ public static class InternalTopics
             return [];
         }
 
-        var changes = context.Changes(image, mayLead: _ => true);
+        var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
         var reassignments = new List<IMessage>();
         foreach (var (index, partition) in topic.Partitions.Index())
         {

@@ -22,7 +22,7 @@ public static class NodeIdDecision
     /// <summary>Lower ids are left to operators and initial voters.</summary>
     public const int FirstId = 1001;
 
-    private static readonly ConfigResource Given = new(ConfigResourceType.Broker, "given-ids");
+    private static readonly ConfigResource AllocatedIdsResource = new(ConfigResourceType.Broker, "given-ids");
 
     /// <param name="directoryId">The id of the directory of the node's metadata log.</param>
     public static BrokerRegistrationRequest Request(Guid directoryId) =>
@@ -30,7 +30,7 @@ public static class NodeIdDecision
 
     public static Decision Decide(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context)
     {
-        var idsByDirectory = image.ConfigOf(Given);
+        var idsByDirectory = image.ConfigOf(AllocatedIdsResource);
         var directory = Uuid.ToText(request.IncarnationId);
         if (idsByDirectory.TryGetValue(directory, out var known))
         {
@@ -54,8 +54,8 @@ public static class NodeIdDecision
 
         var record = new ConfigRecord
         {
-            ResourceType = (sbyte)Given.Type,
-            ResourceName = Given.Name,
+            ResourceType = (sbyte)AllocatedIdsResource.Type,
+            ResourceName = AllocatedIdsResource.Name,
             Name = directory,
             Value = id.ToString(CultureInfo.InvariantCulture),
         };

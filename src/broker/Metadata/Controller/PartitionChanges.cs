@@ -24,7 +24,7 @@ namespace Milena.Metadata.Controller;
 internal sealed class PartitionChanges(
     MetadataImage image, Func<int, bool> mayLead, Func<string, bool> mayElectUncleanly, EligibleLeaders eligible)
 {
-    private const int Nobody = -1;
+    private const int NoReplica = -1;
     private const sbyte LeaderRecovering = 1;
 
     /// <summary>
@@ -122,7 +122,7 @@ internal sealed class PartitionChanges(
     /// <param name="mayLack">A replica that may have lost records.</param>
     /// <returns>Null when nothing changes.</returns>
     public PartitionChangeRecord? ChangePartition(
-        TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = Nobody)
+        TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = NoReplica)
     {
         var withEligibleReplicas = eligible.UpdateEligibleReplicas(
             topic.Name, previous, Reassignment.EndIfDone(wanted), mayLack);

@@ -73,7 +73,7 @@ public static class AlterPartitionDecision
             Isr = [.. isr.Select(state => state.BrokerId)],
             LeaderRecoveryState = proposal.LeaderRecoveryState,
         };
-        var change = context.Changes(image, mayLead: _ => true)
+        var change = context.CreatePartitionChanges(image, mayLead: _ => true)
             .ChangePartition(topic, proposal.PartitionIndex, partition, altered);
         if (change is not null)
         {
@@ -168,18 +168,18 @@ public static class ElectLeadersDecision
     private const sbyte Unclean = 1;
 
     /// <summary>The most leaders that one periodic rebalance moves, so that not all move at once.</summary>
-    private const int MaxBalanced = 1000;
+    private const int MaxLeaderMovesPerRebalance = 1000;
 
     /// <summary>Gives leaders back to their preferred replicas, as <c>auto.leader.rebalance.enable</c> asks.</summary>
     public static IReadOnlyList<IMessage> Balance(MetadataImage image, ControllerContext context)
     {
-        var changes = context.Changes(image, mayLead: _ => true);
+        var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
         var balanced = from topic in image.TopicsById.Values
                        from index in Enumerable.Range(0, topic.Partitions.Length)
                        let change = changes.ElectPreferredLeader(topic, index, topic.Partitions[index])
                        where change is not null
                        select change;
-        return [.. balanced.Take(MaxBalanced)];
+        return [.. balanced.Take(MaxLeaderMovesPerRebalance)];
     }
 
     public static Decision Decide(MetadataImage image, ElectLeadersRequest request, ControllerContext context)
@@ -196,7 +196,7 @@ public static class ElectLeadersDecision
                 Topic = topic.Name,
                 Partitions = [.. Enumerable.Range(0, topic.Partitions.Length)],
             }).ToList();
-        var changes = context.Changes(image, mayLead: _ => true, electUncleanly: request.ElectionType == Unclean);
+        var changes = context.CreatePartitionChanges(image, mayLead: _ => true, electUncleanly: request.ElectionType == Unclean);
         var records = new Dictionary<(string, int), IMessage>();
         var response = new ElectLeadersResponse();
         foreach (var requestedTopic in requestedTopics)

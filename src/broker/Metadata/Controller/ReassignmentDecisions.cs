@@ -23,7 +23,7 @@ public static class AlterPartitionReassignmentsDecision
             return Decision.Reject(response);
         }
 
-        var changes = context.Changes(image, mayLead: _ => true);
+        var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
         var records = new Dictionary<(string, int), PartitionChangeRecord>();
         foreach (var topic in request.Topics)
         {

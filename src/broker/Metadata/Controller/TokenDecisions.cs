@@ -25,7 +25,7 @@ public static class TokenDecisions
     private const int MaxTokens = 100_000;
 
     /// <summary>The most tokens that one batch of records removes.</summary>
-    private const int MaxSwept = 10_000;
+    private const int MaxRemovalsPerSweep = 10_000;
 
     public static Decision Create(MetadataImage image, CreateDelegationTokenRequest request, ControllerContext context)
     {
@@ -91,7 +91,7 @@ public static class TokenDecisions
     /// <summary>Removes expired tokens.</summary>
     public static IReadOnlyList<IMessage> Sweep(MetadataImage image, ControllerContext context) =>
     [
-        .. image.Access.Tokens.Values.Where(token => token.ExpiryMs <= GetNowMs(context)).Take(MaxSwept)
+        .. image.Access.Tokens.Values.Where(token => token.ExpiryMs <= GetNowMs(context)).Take(MaxRemovalsPerSweep)
             .Select(token => new RemoveDelegationTokenRecord { TokenId = token.Id })
     ];
 

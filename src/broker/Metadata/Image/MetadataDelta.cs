@@ -321,17 +321,17 @@ public sealed class MetadataDelta(MetadataImage image)
 /// </summary>
 internal static class ArrayInterner
 {
-    private const int MaxShared = 8;
+    private const int MaxSharedListLength = 8;
 
     /// <summary>
     /// How many partitions are searched for an equal list. Three brokers with one directory each give six different
     /// lists.
     /// </summary>
-    private const int MaxExamined = 16;
+    private const int MaxPartitionsSearched = 16;
 
-    private static readonly ImmutableArray<Guid>[] Unassigned =
+    private static readonly ImmutableArray<Guid>[] UnassignedByReplicaCount =
         [
-            .. Enumerable.Range(0, MaxShared + 1)
+            .. Enumerable.Range(0, MaxSharedListLength + 1)
                 .Select(count => Enumerable.Repeat(Guid.Empty, count).ToImmutableArray()),
         ];
 
@@ -350,7 +350,7 @@ internal static class ArrayInterner
     {
         if (directories.Count != replicas || directories.All(directory => directory == Guid.Empty))
         {
-            return replicas <= MaxShared ? Unassigned[replicas] : [.. Enumerable.Repeat(Guid.Empty, replicas)];
+            return replicas <= MaxSharedListLength ? UnassignedByReplicaCount[replicas] : [.. Enumerable.Repeat(Guid.Empty, replicas)];
         }
 
         if (directories is ImmutableArray<Guid> same)
@@ -358,7 +358,7 @@ internal static class ArrayInterner
             return same;
         }
 
-        foreach (var other in others.Take(MaxExamined))
+        foreach (var other in others.Take(MaxPartitionsSearched))
         {
             if (other.Directories.SequenceEqual(directories))
             {

@@ -17,7 +17,7 @@ public sealed record ImageChange(
 /// <remarks>Only the metadata log's thread writes. Any thread may read, without a lock.</remarks>
 public sealed class MetadataStore
 {
-    private long _published = -1;
+    private long _publishedOffset = -1;
     private MetadataImage _current = MetadataImage.Empty;
     private readonly Lock _waitingLock = new();
     private readonly Lock _notifyLock = new();
@@ -54,7 +54,7 @@ public sealed class MetadataStore
     {
         lock (_waitingLock)
         {
-            if (_published >= offset)
+            if (_publishedOffset >= offset)
             {
                 return Task.CompletedTask;
             }
@@ -98,7 +98,7 @@ public sealed class MetadataStore
     {
         lock (_waitingLock)
         {
-            _published = offset;
+            _publishedOffset = offset;
             while (_waiting.TryPeek(out var waiter, out var awaitedOffset) && awaitedOffset <= offset)
             {
                 _waiting.Dequeue();

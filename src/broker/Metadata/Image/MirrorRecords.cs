@@ -74,7 +74,7 @@ internal static class MirrorRecords
         return new MirrorsImage(mirrors, topics) { FirstEpochs = epochs };
     }
 
-    public static bool IsOfMirrors(ConfigResource resource) => resource.Type == ConfigResourceType.Broker
+    public static bool IsMirrorResource(ConfigResource resource) => resource.Type == ConfigResourceType.Broker
         && Array.Exists(
             [MirrorPrefix, TopicPrefix, EpochsPrefix],
             prefix => resource.Name.StartsWith(prefix, StringComparison.Ordinal));

@@ -29,7 +29,7 @@ public sealed record MirrorsImage(
     public ImmutableDictionary<Guid, ImmutableArray<int>> FirstEpochs { get; init; } = [];
 
     /// <summary>Whether a config resource stores mirror state rather than the settings of a real broker.</summary>
-    public static bool IsStoredIn(ConfigResource resource) => MirrorRecords.IsOfMirrors(resource);
+    public static bool IsStoredIn(ConfigResource resource) => MirrorRecords.IsMirrorResource(resource);
 
     /// <returns>0 for a partition that has had no cutover or failback.</returns>
     public int FirstEpochOf(Guid topicId, int partition) =>

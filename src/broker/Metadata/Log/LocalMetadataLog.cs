@@ -19,10 +19,10 @@ public sealed class LocalMetadataLog : IMetadataLog
     private readonly Storage.Log _log;
     private readonly LogEnvironment _environment;
     private readonly MetadataHistory _history;
-    private readonly List<Appended> _appended = [];
+    private readonly List<Appended> _uncommitted = [];
 
     // The log allows one writer at a time, but a snapshot rolls and trims it while the controller appends.
-    private readonly Lock _writing = new();
+    private readonly Lock _writeLock = new();
 
     // Guards the queue of appends. A monitor, because a BlockingCollection yields many time slices on a busy machine
     // before it sleeps.
@@ -32,7 +32,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     private int _epoch;
     private long _bytesSinceSnapshot;
     private LogIOException? _failure;
-    private Task _committing = Task.CompletedTask;
+    private Task _commitLoop = Task.CompletedTask;
 
     private LocalMetadataLog(Storage.Log log, LogEnvironment environment, MetadataHistory history)
     {
@@ -80,7 +80,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         _bytesSinceSnapshot = _log.BytesBetween(from, _log.LogEndOffset);
         _epoch++;
         _log.AssignLeaderEpoch(_epoch);
-        _committing = SupervisedLoop.Ends(error => Resign(listener, error))
+        _commitLoop = SupervisedLoop.Ends(error => Resign(listener, error))
             .StartThread("milena.metadata", () => RunCommitLoop(listener), CancellationToken.None);
         listener.BecameLeader(_epoch);
     }
@@ -115,11 +115,11 @@ public sealed class LocalMetadataLog : IMetadataLog
     public void WriteSnapshot(MetadataImage image)
     {
         _history.Write(image);
-        lock (_writing)
+        lock (_writeLock)
         {
             // Roll here, so that the whole segment can be deleted once a later snapshot covers it.
             _log.Roll();
-            _history.Retain();
+            _history.ApplyRetention();
         }
 
         Interlocked.Exchange(ref _bytesSinceSnapshot, _log.BytesBetween(image.Offset + 1, _log.RecoveryPoint));
@@ -128,7 +128,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     public async ValueTask DisposeAsync()
     {
         StopAcceptingAppends();
-        await _committing;
+        await _commitLoop;
         CloseLog();
     }
 
@@ -141,7 +141,7 @@ public sealed class LocalMetadataLog : IMetadataLog
                 return false;
             }
 
-            _appended.Add(appended);
+            _uncommitted.Add(appended);
             Monitor.Pulse(_gate);
             return true;
         }
@@ -161,7 +161,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     {
         try
         {
-            lock (_writing)
+            lock (_writeLock)
             {
                 return _log.Append(batch, epoch);
             }
@@ -225,13 +225,13 @@ public sealed class LocalMetadataLog : IMetadataLog
     {
         lock (_gate)
         {
-            while (_appended.Count == 0 && !_hasEnded)
+            while (_uncommitted.Count == 0 && !_hasEnded)
             {
                 Monitor.Wait(_gate);
             }
 
-            var taken = _appended.ToArray();
-            _appended.Clear();
+            var taken = _uncommitted.ToArray();
+            _uncommitted.Clear();
             return taken;
         }
     }

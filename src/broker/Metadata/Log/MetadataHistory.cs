@@ -135,7 +135,7 @@ internal sealed class MetadataHistory
     /// Deletes the oldest part of the history while the history is too large or too old and a later snapshot can
     /// replace that part.
     /// </summary>
-    public void Retain()
+    public void ApplyRetention()
     {
         while (TryDropOldest())
         {
@@ -143,7 +143,7 @@ internal sealed class MetadataHistory
         }
     }
 
-    /// <summary>One step of <see cref="Retain"/>. Call <see cref="SyncDropped"/> before the next step.</summary>
+    /// <summary>One step of <see cref="ApplyRetention"/>. Call <see cref="SyncDropped"/> before the next step.</summary>
     /// <returns>False if there is nothing to delete.</returns>
     public bool TryDropOldest()
     {

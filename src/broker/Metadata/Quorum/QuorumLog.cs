@@ -24,12 +24,12 @@ public sealed class QuorumLog : IDisposable
 
     private readonly Storage.Log _log;
     private readonly MetadataHistory _history;
-    private readonly QuorumStateFile _election;
+    private readonly QuorumStateFile _stateFile;
     private readonly LogEnvironment _environment;
     private readonly QuorumCheckpointFile _checkpointFile;
-    private readonly LogExtent? _lost;
+    private readonly LogExtent? _extentBeforeLoss;
     private QuorumCheckpoint? _checkpoint;
-    private Snapshot? _restored;
+    private Snapshot? _restoredSnapshot;
 
     private QuorumLog(
         MetadataHistory history,
@@ -41,9 +41,9 @@ public sealed class QuorumLog : IDisposable
         _history = history;
         _checkpointFile = checkpointFile;
         _environment = environment;
-        _election = new QuorumStateFile(environment.Disk, history.Log.Folder);
-        _lost = recovery.Lost;
-        _restored = history.Restore(recovery.Snapshot);
+        _stateFile = new QuorumStateFile(environment.Disk, history.Log.Folder);
+        _extentBeforeLoss = recovery.Lost;
+        _restoredSnapshot = history.Restore(recovery.Snapshot);
     }
 
     /// <summary>What recovery repaired when the log was opened.</summary>
@@ -90,7 +90,7 @@ public sealed class QuorumLog : IDisposable
     /// <summary>
     /// The snapshot found when the log was opened; apply it before the log. Returned only once, because it is large.
     /// </summary>
-    public Snapshot? TakeRestored() => Interlocked.Exchange(ref _restored, null);
+    public Snapshot? TakeRestored() => Interlocked.Exchange(ref _restoredSnapshot, null);
 
     /// <summary>
     /// Scans the whole log; call it before <see cref="TakeRestored"/>. All of the log counts as flushed, because
@@ -100,7 +100,7 @@ public sealed class QuorumLog : IDisposable
     public LogOutline Outline(VoterSet configured)
     {
         var outline = new LogOutline(configured);
-        if (_restored is { } newest)
+        if (_restoredSnapshot is { } newest)
         {
             // If the snapshot at the log's start has been damaged, the outline starts at the newest snapshot instead.
             var start = _history.Snapshots.All().LastOrDefault(id => id.EndOffset == _log.LogStartOffset, newest.Id);
@@ -118,7 +118,7 @@ public sealed class QuorumLog : IDisposable
         }
 
         outline.Flushed(outline.Generation, outline.EndOffset);
-        outline.Require(_lost);
+        outline.Require(_extentBeforeLoss);
         return outline;
     }
 
@@ -154,7 +154,7 @@ public sealed class QuorumLog : IDisposable
     /// <exception cref="InvalidDataException">The file is damaged.</exception>
     public ElectionState ReadElectionState()
     {
-        var stored = _election.Read();
+        var stored = _stateFile.Read();
         return _log.LeaderEpochs.Latest is { } latest && latest > stored.Epoch
             ? new ElectionState(latest, LeaderId: null, Voted: null)
             : stored;
@@ -182,7 +182,7 @@ public sealed class QuorumLog : IDisposable
             WriteCheckpoint(checkpoint with { Election = state });
         }
 
-        _election.Write(state);
+        _stateFile.Write(state);
     });
 
     /// <summary>

@@ -86,7 +86,7 @@ public sealed partial class QuorumMachine
         }
         else
         {
-            _discovery.NotBefore(_now + _settings.ElectionTimeoutMs);
+            _discovery.SetEarliestSendTime(_now + _settings.ElectionTimeoutMs);
         }
     }
 

@@ -178,7 +178,7 @@ public sealed partial class QuorumMachine
         {
             // This fetch was sent during a flush, and returns records that the log already has.
             OnLeaderContact();
-            _fetchSlot.NotBefore(_now);
+            _fetchSlot.SetEarliestSendTime(_now);
             return;
         }
 
@@ -195,7 +195,7 @@ public sealed partial class QuorumMachine
             AcceptSnapshotOffer(new SnapshotId(response.SnapshotId.EndOffset, response.SnapshotId.Epoch));
             OnLeaderContact();
             // Pause: while the fetched snapshot is being stored, a repeated offer only shows that the leader is alive.
-            _fetchSlot.NotBefore(_now + _settings.FetchMaxWaitMs);
+            _fetchSlot.SetEarliestSendTime(_now + _settings.FetchMaxWaitMs);
             return;
         }
 
@@ -210,7 +210,7 @@ public sealed partial class QuorumMachine
         }
 
         OnLeaderContact();
-        _fetchSlot.NotBefore(_now);
+        _fetchSlot.SetEarliestSendTime(_now);
         DropIncompleteSnapshot();
         if (diverges)
         {

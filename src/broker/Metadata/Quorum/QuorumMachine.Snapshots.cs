@@ -32,7 +32,7 @@ public sealed partial class QuorumMachine
         /// <summary>
         /// False for a piece that does not continue the previous one, or that belongs to another file.
         /// </summary>
-        public bool TryTake(long position, int bytes, long size)
+        public bool TryAcceptChunk(long position, int bytes, long size)
         {
             if (position != Position || bytes <= 0 || bytes > size - position || (_size is { } known && known != size))
             {
@@ -84,7 +84,7 @@ public sealed partial class QuorumMachine
         }
 
         MoveHighWatermark(snapshot.EndOffset);
-        _fetchSlot.NotBefore(_now);
+        _fetchSlot.SetEarliestSendTime(_now);
         RunDueSteps();
     }
 
@@ -94,7 +94,7 @@ public sealed partial class QuorumMachine
         _now = Math.Max(_now, nowMs);
         _incoming = null;
         _isOffered = false;
-        _fetchSlot.NotBefore(_now + _settings.FetchTimeoutMs / 2);
+        _fetchSlot.SetEarliestSendTime(_now + _settings.FetchTimeoutMs / 2);
         RunDueSteps();
     }
 
@@ -182,21 +182,21 @@ public sealed partial class QuorumMachine
         if (response.ErrorCode != ErrorCode.None
             || incoming.Id != new SnapshotId(response.SnapshotId.EndOffset, response.SnapshotId.Epoch)
             || piece.Length > _settings.FetchMaxBytes
-            || !incoming.TryTake(response.Position, piece.Length, response.Size))
+            || !incoming.TryAcceptChunk(response.Position, piece.Length, response.Size))
         {
             // The leader no longer has this snapshot, or the chunk is invalid. The next fetch gets a new offer.
             DropIncompleteSnapshot();
-            _fetchSlot.NotBefore(_now + _settings.RetryBackoffMs);
+            _fetchSlot.SetEarliestSendTime(_now + _settings.RetryBackoffMs);
             return;
         }
 
         _outputs.Add(new QuorumOutput.AppendSnapshotPiece(incoming.Id, piece));
         OnLeaderContact();
-        _fetchSnapshotSlot.NotBefore(_now);
+        _fetchSnapshotSlot.SetEarliestSendTime(_now);
         if (incoming.IsComplete)
         {
             _outputs.Add(new QuorumOutput.FreezeSnapshot(incoming.Id));
-            _fetchSlot.NotBefore(_now + _settings.FetchMaxWaitMs);
+            _fetchSlot.SetEarliestSendTime(_now + _settings.FetchMaxWaitMs);
         }
     }
 

@@ -49,7 +49,7 @@ public sealed partial class QuorumMachine
 
     private ElectionState _election;
     private long _electionVersion;
-    private long _promisedVersion;
+    private long _requiredDurableVersion;
     private long _writtenVersion;
     private long _lastToken;
     private long _now;
@@ -123,7 +123,7 @@ public sealed partial class QuorumMachine
     });
 
     /// <summary>True when the current epoch and vote are on disk, so that messages may be sent.</summary>
-    private bool IsElectionStateDurable => _writtenVersion >= _promisedVersion;
+    private bool IsElectionStateDurable => _writtenVersion >= _requiredDurableVersion;
 
     /// <summary>
     /// A voter that lacks records it has acknowledged must not lead, and its own vote must not count for its shorter
@@ -377,7 +377,7 @@ public sealed partial class QuorumMachine
         _electionVersion++;
         if (changesEpochOrVote)
         {
-            _promisedVersion = _electionVersion;
+            _requiredDurableVersion = _electionVersion;
         }
 
         _outputs.Add(new QuorumOutput.WriteElectionState(_electionVersion, state));
@@ -404,7 +404,7 @@ public sealed partial class QuorumMachine
         }
 
         var token = ++_lastToken;
-        slot.Sent(token);
+        slot.MarkSent(token);
         _outputs.Add(new QuorumOutput.Send(token, to, request));
     }
 

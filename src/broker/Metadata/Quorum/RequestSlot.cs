@@ -15,7 +15,7 @@ internal sealed class RequestSlot
 
     public bool IsDue(long nowMs) => _token == Idle && nowMs >= _notBeforeMs;
 
-    public void Sent(long token) => _token = token;
+    public void MarkSent(long token) => _token = token;
 
     /// <summary>Completes the request in flight. Returns false if the token belongs to another request.</summary>
     public bool TryEnd(long token, long nextNotBeforeMs)
@@ -30,5 +30,5 @@ internal sealed class RequestSlot
         return true;
     }
 
-    public void NotBefore(long timeMs) => _notBeforeMs = timeMs;
+    public void SetEarliestSendTime(long timeMs) => _notBeforeMs = timeMs;
 }

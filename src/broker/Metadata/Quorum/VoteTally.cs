@@ -4,7 +4,7 @@ namespace Milena.Metadata.Quorum;
 internal sealed class VoteTally
 {
     private readonly Dictionary<ReplicaKey, bool> _votes = [];
-    private readonly HashSet<ReplicaKey> _silent = [];
+    private readonly HashSet<ReplicaKey> _unreachable = [];
     private readonly Dictionary<ReplicaKey, RequestSlot> _slots = [];
 
     public IEnumerable<ReplicaKey> Granting => _votes.Where(vote => vote.Value).Select(vote => vote.Key);
@@ -25,7 +25,7 @@ internal sealed class VoteTally
     public void Record(ReplicaKey voter, bool granted) => _votes[voter] = granted;
 
     /// <summary>The last request did not reach the voter.</summary>
-    public void RecordUnreachable(ReplicaKey voter) => _silent.Add(voter);
+    public void RecordUnreachable(ReplicaKey voter) => _unreachable.Add(voter);
 
     /// <summary>Counts only the votes of current voters, even if other replicas were asked.</summary>
     public bool IsWon(VoterSet voters) => CountVotes(voters, granted: true) >= voters.Majority;
@@ -38,7 +38,7 @@ internal sealed class VoteTally
     /// </summary>
     public bool IsStuck(VoterSet voters) =>
         CountVotes(voters, granted: false) > 0
-        && voters.All.All(voter => HasVoted(voter.Key) || _silent.Contains(voter.Key));
+        && voters.All.All(voter => HasVoted(voter.Key) || _unreachable.Contains(voter.Key));
 
     private int CountVotes(VoterSet voters, bool granted) =>
         _votes.Count(vote => vote.Value == granted && voters.Contains(vote.Key));

@@ -18,7 +18,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
 
     private readonly IMetadataLog _log;
-    private readonly Func<MetadataImage> _current;
+    private readonly Func<MetadataImage> _getCurrentImage;
     private readonly MonotonicClock _clock;
     private readonly ILogger _logger;
     private readonly SnapshotSchedule _schedule;
@@ -32,7 +32,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         IMetadataLog log, Func<MetadataImage> current, MetadataLogSettings settings, TimeProvider time, ILogger logger)
     {
         _log = log;
-        _current = current;
+        _getCurrentImage = current;
         _clock = new MonotonicClock(time);
         _logger = logger;
         _schedule = new SnapshotSchedule(settings.MaxBytesBetweenSnapshots, settings.MaxSnapshotInterval, _clock.Now);
@@ -77,7 +77,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
 
     private void WriteSnapshot()
     {
-        var image = _current();
+        var image = _getCurrentImage();
         try
         {
             _log.WriteSnapshot(image);

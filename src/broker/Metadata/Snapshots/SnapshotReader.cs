@@ -22,7 +22,7 @@ public sealed class SnapshotReader
     private long _nextOffset;
     private long? _timestampMs;
     private VotersRecord? _voters;
-    private bool _finished;
+    private bool _hasReadFooter;
     private bool _skipsData;
 
     /// <param name="problem">If the result is false: one sentence on how the file is torn or corrupt.</param>
@@ -70,7 +70,7 @@ public sealed class SnapshotReader
             position += batch.Length;
         }
 
-        if (!reader._finished)
+        if (!reader._hasReadFooter)
         {
             problem = "It has no footer: it was not written to its end.";
             return false;
@@ -116,7 +116,7 @@ public sealed class SnapshotReader
     /// <returns>Null if the batch is valid at this position, otherwise what is wrong with it.</returns>
     private string? ConsumeBatch(in RecordBatchHeader header, byte[] batch)
     {
-        if (_finished)
+        if (_hasReadFooter)
         {
             return "stands behind the footer";
         }
@@ -195,7 +195,7 @@ public sealed class SnapshotReader
             return "holds a malformed voters record";
         }
 
-        _finished |= type == ControlRecordType.SnapshotFooter;
+        _hasReadFooter |= type == ControlRecordType.SnapshotFooter;
         return null;
     }
 

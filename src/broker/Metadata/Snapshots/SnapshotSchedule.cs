@@ -14,7 +14,7 @@ public sealed class SnapshotSchedule(long maxBytes, TimeSpan maxInterval, DateTi
 {
     public static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(1);
 
-    private DateTimeOffset _last = start;
+    private DateTimeOffset _lastSnapshotAt = start;
     private DateTimeOffset _notBefore = start;
 
     /// <param name="bytesSinceSnapshot">Bytes of committed records that the newest snapshot does not contain.</param>
@@ -25,11 +25,11 @@ public sealed class SnapshotSchedule(long maxBytes, TimeSpan maxInterval, DateTi
             return false;
         }
 
-        var hasIntervalPassed = maxInterval > TimeSpan.Zero && now - _last >= maxInterval;
+        var hasIntervalPassed = maxInterval > TimeSpan.Zero && now - _lastSnapshotAt >= maxInterval;
         return bytesSinceSnapshot >= maxBytes || hasIntervalPassed;
     }
 
-    public void Written(DateTimeOffset now) => _last = _notBefore = now;
+    public void Written(DateTimeOffset now) => _lastSnapshotAt = _notBefore = now;
 
     public void Failed(DateTimeOffset now) => _notBefore = now + RetryAfter;
 }

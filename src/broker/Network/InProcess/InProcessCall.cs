@@ -23,7 +23,7 @@ internal sealed class InProcessCall(RequestContext context, IRequestMessage requ
     /// <summary>
     /// Whether the request may wait long for other clients. Such a request does not delay later ones.
     /// </summary>
-    public bool IsParked => (ApiKey)Context.ApiKey is ApiKey.Fetch or ApiKey.JoinGroup or ApiKey.SyncGroup;
+    public bool MayWaitLong => (ApiKey)Context.ApiKey is ApiKey.Fetch or ApiKey.JoinGroup or ApiKey.SyncGroup;
 
     /// <exception cref="TimeoutException">The response took too long.</exception>
     public async Task<InProcessResponse> WaitAsync(

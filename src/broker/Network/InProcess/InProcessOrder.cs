@@ -40,7 +40,7 @@ internal sealed class InProcessOrder(
     /// <summary>Called when a started request has completed, with or without a response.</summary>
     public void OnResponse(InProcessCall call)
     {
-        if (!call.IsParked)
+        if (!call.MayWaitLong)
         {
             lock (_lock)
             {
@@ -70,7 +70,7 @@ internal sealed class InProcessOrder(
         while (_waiting.TryPeek(out var next) && CanStart(next))
         {
             _waiting.TryDequeue(out _);
-            if (!next.IsParked)
+            if (!next.MayWaitLong)
             {
                 _lastApiKey = next.Context.ApiKey;
                 _pendingCount++;

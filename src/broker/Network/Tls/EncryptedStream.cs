@@ -25,7 +25,7 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
     private bool _hasCheckedFirstByte;
 
     /// <summary>Whether the client's first byte was not TLS.</summary>
-    public bool IsPlain { get; private set; }
+    public bool IsClientPlaintext { get; private set; }
 
     public override bool CanRead => true;
 
@@ -152,8 +152,8 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         if (!_hasCheckedFirstByte && read > 0)
         {
             _hasCheckedFirstByte = true;
-            IsPlain = buffer.Span[0] != HandshakeContentType;
-            if (IsPlain)
+            IsClientPlaintext = buffer.Span[0] != HandshakeContentType;
+            if (IsClientPlaintext)
             {
                 throw new IOException("The client speaks without TLS.");
             }

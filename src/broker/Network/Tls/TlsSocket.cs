@@ -9,7 +9,7 @@ namespace Milena.Network;
 internal sealed class TlsSocket : IClientSocket
 {
     /// <summary>A read of up to this size is waiting for the start of a request, which may take long.</summary>
-    private const int MaxIdleReadBytes = RequestReader.AheadBytes;
+    private const int MaxIdleReadBytes = RequestReader.ReadAheadBytes;
 
     private readonly ClientSocket _socket;
     private readonly EncryptedStream _encrypted;
@@ -60,7 +60,7 @@ internal sealed class TlsSocket : IClientSocket
         {
             throw new InvalidCredentialException(certificateError, e);
         }
-        catch (Exception e) when (_encrypted.IsPlain)
+        catch (Exception e) when (_encrypted.IsClientPlaintext)
         {
             throw new AuthenticationException(
                 "it speaks without TLS, and this listener has TLS (security.protocol=SSL or SASL_SSL in the client)",

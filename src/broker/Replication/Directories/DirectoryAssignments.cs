@@ -45,7 +45,7 @@ internal sealed class DirectoryAssignments(
     /// Ends the pending report, because the metadata shows the replica in this directory. A report of the same
     /// directory succeeds; any other is cancelled.
     /// </summary>
-    public void Settle(ReplicaId id, Guid directory)
+    public void ResolveFromMetadata(ReplicaId id, Guid directory)
     {
         // Keep a NoSpace report: it does not change the replica's directory, so the metadata cannot confirm it.
         if (FindPending(id)?.Directory == DirectoryIds.NoSpace)

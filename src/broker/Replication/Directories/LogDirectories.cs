@@ -86,7 +86,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public LogDirectory? Find(string path) => _all.FirstOrDefault(directory => directory.FullPath == path);
 
     /// <summary>The directory into which the partition is moving; null if it is not moving.</summary>
-    public LogDirectory? Receiving(TopicPartition partition) =>
+    public LogDirectory? FindMoveTarget(TopicPartition partition) =>
         _all.FirstOrDefault(directory => directory.Futures.ContainsKey(partition));
 
     /// <summary>Sets the directory in which the partition is created when it is assigned to this broker.</summary>
@@ -98,14 +98,14 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// </summary>
     public Log? Find(TopicPartition partition, Guid topicId)
     {
-        var log = Holding(partition)?.Logs.GetValueOrDefault(partition);
+        var log = FindDirectoryWithLog(partition)?.Logs.GetValueOrDefault(partition);
         return log?.TopicId == topicId ? log : null;
     }
 
     /// <summary>
     /// The directory that has a log with this name, regardless of its topic id; null if there is none.
     /// </summary>
-    public LogDirectory? Holding(TopicPartition partition) =>
+    public LogDirectory? FindDirectoryWithLog(TopicPartition partition) =>
         _all.FirstOrDefault(directory => directory.Logs.ContainsKey(partition));
 
     /// <summary>The directory that holds a log.</summary>
@@ -134,7 +134,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
 
         lock (GetPartitionLock(partition))
         {
-            if (Holding(partition) is { } directory)
+            if (FindDirectoryWithLog(partition) is { } directory)
             {
                 ReopenIfInterrupted(partition);
                 var existingLog = directory.Logs[partition];
@@ -164,7 +164,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     {
         lock (GetPartitionLock(partition))
         {
-            if (Holding(partition)?.Logs.GetValueOrDefault(partition) is { } log && MustReopen(log))
+            if (FindDirectoryWithLog(partition)?.Logs.GetValueOrDefault(partition) is { } log && MustReopen(log))
             {
                 Of(log).ReopenLog(log);
             }

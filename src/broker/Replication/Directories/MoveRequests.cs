@@ -22,7 +22,7 @@ internal sealed class MoveRequests(
     /// </returns>
     public ErrorCode Begin(TopicPartition partition, string path)
     {
-        if (!LogFiles.HasFutureFolder(partition))
+        if (!LogFiles.CanNameFutureFolder(partition))
         {
             return ErrorCode.InvalidTopicException;
         }

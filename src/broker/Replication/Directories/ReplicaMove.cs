@@ -7,7 +7,7 @@ namespace Milena.Replication;
 internal sealed class ReplicaMove(Replica replica, LogDirectory target, MoveThread thread)
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile bool _isPromised;
+    private volatile bool _isTargetReported;
     private volatile bool _isCancelled;
 
     public Replica Replica => replica;
@@ -20,10 +20,10 @@ internal sealed class ReplicaMove(Replica replica, LogDirectory target, MoveThre
     /// True once the new directory is being reported to the controller. The controller records the move first; the logs
     /// are swapped afterwards.
     /// </summary>
-    public bool IsPromised
+    public bool IsTargetReported
     {
-        get => _isPromised;
-        set => _isPromised = value;
+        get => _isTargetReported;
+        set => _isTargetReported = value;
     }
 
     public bool IsCancelled => _isCancelled;

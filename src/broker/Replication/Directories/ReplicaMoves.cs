@@ -110,7 +110,7 @@ internal sealed class ReplicaMoves : IDisposable
             return;
         }
 
-        var target = move?.Target ?? _directories.Receiving(replica.TopicPartition);
+        var target = move?.Target ?? _directories.FindMoveTarget(replica.TopicPartition);
         if (target is not null)
         {
             Begin(replica, target);
@@ -152,11 +152,11 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         var move = replica.Leadership.IsOffline ? null : Find(replica.TopicPartition);
-        var directory = move is { IsPromised: true, IsCancelled: false } ? move.Target : _directories.Of(replica.Log);
+        var directory = move is { IsTargetReported: true, IsCancelled: false } ? move.Target : _directories.Of(replica.Log);
         var directoryId = directory.Identity.DirectoryId;
         if (registration.DirectoryOf(_metadata.BrokerId) == directoryId)
         {
-            _assignments.Settle(replica.Id, directoryId);
+            _assignments.ResolveFromMetadata(replica.Id, directoryId);
         }
         else
         {
@@ -190,7 +190,7 @@ internal sealed class ReplicaMoves : IDisposable
     {
         // A move waits for the quota, and for free space in the target directory. It no longer waits once the target
         // is reported, because the metadata already shows the replica there.
-        var pause = move.IsPromised ? TimeSpan.Zero : GetCopyPause(move);
+        var pause = move.IsTargetReported ? TimeSpan.Zero : GetCopyPause(move);
         if (pause > TimeSpan.Zero)
         {
             _ = CopyNextPieceLaterAsync(move, pause);
@@ -201,10 +201,10 @@ internal sealed class ReplicaMoves : IDisposable
         var copy = move.Target.OpenFuture(
             replica.TopicPartition, replica.Id.TopicId, _metadata.SettingsOf(replica.TopicPartition));
         var copier = new LogCopy(replica.Log, copy);
-        var hasMore = copier.Step(PieceBytes);
-        Quota.Record(copier.Copied);
+        var hasMore = copier.CopyNextBatches(PieceBytes);
+        Quota.Record(copier.CopiedBytes);
         // Count the copied bytes like an append, because a move fills a disk faster than any producer.
-        _ = _space.ShortageFor(copy, (int)copier.Copied);
+        _ = _space.ShortageFor(copy, (int)copier.CopiedBytes);
         if (hasMore)
         {
             if (copy.FlushDue)
@@ -217,13 +217,13 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         copy.Flush();
-        if (move.IsPromised)
+        if (move.IsTargetReported)
         {
             replica.Actor.Tell(new ReplicaActor.Move(move), Akka.Actor.ActorRefs.NoSender);
             return;
         }
 
-        move.IsPromised = true;
+        move.IsTargetReported = true;
         _ = SupervisedLoop.Ends(error => AbandonMove(move, error.Message))
             .RunAsync(() => ReportTargetToControllerAsync(move), CancellationToken.None);
     });
@@ -296,7 +296,7 @@ internal sealed class ReplicaMoves : IDisposable
         var copy = move.Target.Futures[partition];
         var copier = new LogCopy(replica.Log, copy);
         copier.Finish(PieceBytes);
-        Quota.Record(copier.Copied);
+        Quota.Record(copier.CopiedBytes);
         copy.OnHighWatermark(replica.HighWatermark);
         var log = move.Target.PromoteFuture(replica.Log, _metadata.SettingsOf(partition));
         log.OnHighWatermark(replica.HighWatermark);

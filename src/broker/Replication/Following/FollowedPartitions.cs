@@ -15,14 +15,14 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     private readonly HashSet<FollowedKey> _changed = [];
     private readonly HashSet<FollowedKey> _removedFromSession = [];
     private readonly HashSet<FollowedKey> _paused = [];
-    private readonly HashSet<FollowedKey> _behind = [];
+    private readonly HashSet<FollowedKey> _lagging = [];
 
     // The paused partitions by the end of their pause. An entry stays when its partition is removed or added again.
     private readonly PriorityQueue<FollowedPartition, long> _pauseDeadlines = new();
 
     // Lagging partitions that the throttle keeps out of the fetch. None of them is also in _paused.
     private readonly HashSet<FollowedKey> _heldBack = [];
-    private TaskCompletionSource _added = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _wakeFetcher = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public void Add(FollowedPartition followed)
     {
@@ -32,11 +32,11 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             ClearPauseAndThrottle(followed.Key);
             if (followed.IsBehind)
             {
-                _behind.Add(followed.Key);
+                _lagging.Add(followed.Key);
             }
 
             MarkChanged(followed.Key);
-            _added.TrySetResult();
+            _wakeFetcher.TrySetResult();
         }
     }
 
@@ -81,7 +81,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             if (_partitions.ContainsKey(key) && IsFetchable(key))
             {
                 MarkChanged(key);
-                _added.TrySetResult();
+                _wakeFetcher.TrySetResult();
             }
         }
     }
@@ -105,11 +105,11 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
             if (isBehind)
             {
-                _behind.Add(followed.Key);
+                _lagging.Add(followed.Key);
             }
             else
             {
-                _behind.Remove(followed.Key);
+                _lagging.Remove(followed.Key);
             }
         }
     }
@@ -122,7 +122,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         lock (_gate)
         {
             ResumeHeldBackPartitions();
-            _added.TrySetResult();
+            _wakeFetcher.TrySetResult();
         }
     }
 
@@ -150,7 +150,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             if (IsStillFollowed(followed) && _paused.Remove(followed.Key))
             {
                 MarkChanged(followed.Key);
-                _added.TrySetResult();
+                _wakeFetcher.TrySetResult();
             }
         }
     }
@@ -161,9 +161,9 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     {
         lock (_gate)
         {
-            if (_added.Task.IsCompleted)
+            if (_wakeFetcher.Task.IsCompleted)
             {
-                _added = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _wakeFetcher = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
             var untilDue = ResumeDuePartitions();
@@ -174,13 +174,13 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             if (_partitions.Count == _paused.Count + _heldBack.Count)
             {
                 // No request is sent, so the changes are kept for a later one.
-                return new FetcherRound([], [], IsIdle: true, _added.Task, untilNext, unflushed);
+                return new FetcherRound([], [], IsIdle: true, _wakeFetcher.Task, untilNext, unflushed);
             }
 
             var requestedKeys = all ? _partitions.Keys.Where(IsFetchable) : _changed;
             var requested = requestedKeys.Select(key => _partitions[key]);
             var round = new FetcherRound(
-                [.. requested], [.. _removedFromSession], IsIdle: false, _added.Task, untilNext, unflushed);
+                [.. requested], [.. _removedFromSession], IsIdle: false, _wakeFetcher.Task, untilNext, unflushed);
             _changed.Clear();
             _removedFromSession.Clear();
             return round;
@@ -236,7 +236,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     /// <returns>The time until they may be fetched again; <c>TimeSpan.MaxValue</c> if none is held back.</returns>
     private TimeSpan ApplyThrottle()
     {
-        if (_behind.Count + _heldBack.Count == 0)
+        if (_lagging.Count + _heldBack.Count == 0)
         {
             return TimeSpan.MaxValue;
         }
@@ -248,12 +248,12 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
             return TimeSpan.MaxValue;
         }
 
-        var throttledKeys = _behind
-            .Where(key => !_paused.Contains(key) && throttle.Counts(_partitions[key].Replica.TopicPartition))
+        var throttledKeys = _lagging
+            .Where(key => !_paused.Contains(key) && throttle.IsThrottled(_partitions[key].Replica.TopicPartition))
             .ToList();
         foreach (var key in throttledKeys)
         {
-            _behind.Remove(key);
+            _lagging.Remove(key);
             _heldBack.Add(key);
             MarkRemovedFromSession(key);
         }
@@ -267,7 +267,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         // quota before the last one.
         foreach (var key in _heldBack.OrderBy(key => _partitions[key].ServedAt))
         {
-            _behind.Add(key);
+            _lagging.Add(key);
             MarkChanged(key);
         }
 
@@ -277,7 +277,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     private void ClearPauseAndThrottle(FollowedKey key)
     {
         _paused.Remove(key);
-        _behind.Remove(key);
+        _lagging.Remove(key);
         _heldBack.Remove(key);
     }
 

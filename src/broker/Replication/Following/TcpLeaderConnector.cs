@@ -63,7 +63,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         private int _correlationId;
         private volatile bool _hasTimedOut;
         private Task _lastSend = Task.CompletedTask;
-        private bool _mayWake;
+        private bool _canInterruptFetch;
 
         public TcpLeaderConnection(string clientId, ClientSecurity? security)
         {
@@ -158,7 +158,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
 
             lock (_gate)
             {
-                _mayWake = false;
+                _canInterruptFetch = false;
             }
 
             var responses = new List<TResponse>(requests.Count);
@@ -186,7 +186,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         {
             lock (_gate)
             {
-                if (_mayWake && _versions is not null && _versions.TryFind(ApiKey.Produce, out var version))
+                if (_canInterruptFetch && _versions is not null && _versions.TryFind(ApiKey.Produce, out var version))
                 {
                     _ = EnqueueSendAsync(
                         ApiKey.Produce, version, correlationId: 0, new ProduceRequest { Acks = 0 }, mayWake: false);
@@ -278,7 +278,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         {
             lock (_gate)
             {
-                _mayWake = mayWake;
+                _canInterruptFetch = mayWake;
                 _lastSend = SendAfterPreviousAsync(_lastSend, key, version, correlationId, request);
                 return _lastSend;
             }

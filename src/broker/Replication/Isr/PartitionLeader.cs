@@ -28,7 +28,7 @@ public sealed class PartitionLeader
     private PartitionRegistration _registration;
     private IsrProposal? _proposal;
     private long _logEndOffset;
-    private long _ownOffset;
+    private long _leaderAckedOffset;
     private long _nowMs;
     private long _noProposalBeforeMs = long.MinValue;
     private int _minInSyncReplicas = 1;
@@ -54,7 +54,7 @@ public sealed class PartitionLeader
         InterruptedLeadership? interrupted = null,
         long? ownOffset = null)
     {
-        _ownOffset = ownOffset ?? logEndOffset;
+        _leaderAckedOffset = ownOffset ?? logEndOffset;
         _self = self;
         _maxLagMs = maxLagMs;
         _brokers = brokers;
@@ -86,7 +86,7 @@ public sealed class PartitionLeader
     /// The offset below which every in-sync replica has all records. It exceeds the high watermark only while the ISR
     /// is smaller than <c>min.insync.replicas</c>.
     /// </summary>
-    public long HeldByIsr { get; private set; }
+    public long MinIsrEndOffset { get; private set; }
 
     public int LeaderEpoch { get; }
 
@@ -123,7 +123,7 @@ public sealed class PartitionLeader
     public long Appended(long logEndOffset, long? ownOffset = null)
     {
         _logEndOffset = logEndOffset;
-        _ownOffset = ownOffset ?? logEndOffset;
+        _leaderAckedOffset = ownOffset ?? logEndOffset;
         return AdvanceHighWatermark();
     }
 
@@ -146,7 +146,7 @@ public sealed class PartitionLeader
 
     /// <summary>Notes a follower's log start offset.</summary>
     /// <returns>Whether it has changed.</returns>
-    public bool StartsAt(int follower, long logStartOffset)
+    public bool UpdateFollowerLogStart(int follower, long logStartOffset)
     {
         if (!_followers.TryGetValue(follower, out var progress) || progress.LogStartOffset == logStartOffset)
         {
@@ -159,7 +159,7 @@ public sealed class PartitionLeader
 
     /// <summary>Computes the high watermark again after time has passed or a broker has joined or left.</summary>
     /// <returns>The resulting high watermark.</returns>
-    public long Passed(long nowMs)
+    public long RecomputeHighWatermark(long nowMs)
     {
         _nowMs = nowMs;
         return AdvanceHighWatermark();
@@ -341,7 +341,7 @@ public sealed class PartitionLeader
     // watermark never moves back, because consumers may already have read up to it.
     private long AdvanceHighWatermark()
     {
-        var minEndOffset = _ownOffset;
+        var minEndOffset = _leaderAckedOffset;
         foreach (var (replica, progress) in _followers)
         {
             if (progress.LogEndOffset < minEndOffset && IsRequiredForCommit(replica, progress))
@@ -350,7 +350,7 @@ public sealed class PartitionLeader
             }
         }
 
-        HeldByIsr = minEndOffset;
+        MinIsrEndOffset = minEndOffset;
         if (!IsUnderMinIsr)
         {
             HighWatermark = Math.Max(HighWatermark, minEndOffset);

@@ -81,7 +81,7 @@ internal sealed class KeyGuard(Replica replica)
         try
         {
             var index = replica.Log.Keys;
-            if (!index.HasNoneSince(condition.Key, condition.Since, onlyTransactional: condition.AnyVersion))
+            if (!index.HasNoEntrySince(condition.Key, condition.Since, onlyTransactional: condition.AnyVersion))
             {
                 return false;
             }
@@ -89,7 +89,7 @@ internal sealed class KeyGuard(Replica replica)
             if (condition.AnyVersion && condition.AppendId is { } appendId)
             {
                 // The key may have new records, but no other attempt of this append may be among them.
-                return index.HasNoneSince(appendId, condition.Since);
+                return index.HasNoEntrySince(appendId, condition.Since);
             }
 
             return true;

@@ -31,7 +31,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     private readonly CancellationTokenSource _stopped = new();
     private readonly Lock _lock = new();
     private ITimer? _timer;
-    private volatile int _flushEntries = MaxEntries;
+    private volatile int _flushThresholdEntries = MaxEntries;
 
     /// <summary>Keeps the replica's index current, until the replica ends or its topic has no index any more.</summary>
     public void Track(Replica replica)
@@ -74,7 +74,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     /// <summary>Called after a request has added entries, because entries can pile up between timer ticks.</summary>
     public void FlushIfDue(Replica replica, KeyIndex index)
     {
-        if (index.IsFlushDue(_flushEntries))
+        if (index.IsFlushDue(_flushThresholdEntries))
         {
             _ = AdvanceAsync(replica);
         }
@@ -110,7 +110,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
 
     private void MaintainAllIndexes()
     {
-        _flushEntries = Math.Clamp(TotalEntries / Math.Max(1, _replicas.Count), MinEntries, MaxEntries);
+        _flushThresholdEntries = Math.Clamp(TotalEntries / Math.Max(1, _replicas.Count), MinEntries, MaxEntries);
         foreach (var (replica, work) in _replicas)
         {
             MaintainIndex(replica, work);
@@ -138,7 +138,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             return;
         }
 
-        if (log.Keys.NeedsAdvance(range.Start, range.KeepFrom, _flushEntries))
+        if (log.Keys.NeedsAdvance(range.Start, range.KeepFrom, _flushThresholdEntries))
         {
             _ = AdvanceAsync(replica);
         }
@@ -169,7 +169,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             var log = replica.Log;
             var hasMore = false;
             await _advanceThreads
-                .RunAsync(() => hasMore = log.Keys.Advance(range.Start, range.KeepFrom, _flushEntries, _stopped.Token))
+                .RunAsync(() => hasMore = log.Keys.Advance(range.Start, range.KeepFrom, _flushThresholdEntries, _stopped.Token))
                 .ConfigureAwait(false);
             MergeIfDue(replica, work, range.KeepFrom);
             if (!hasMore && !await TryIndexTieredBatchesAsync(replica, log, range.Start).ConfigureAwait(false))
@@ -187,7 +187,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     /// <returns>False if the index needs no batches from tiered storage, or none are available now.</returns>
     private async Task<bool> TryIndexTieredBatchesAsync(Replica replica, Log log, long start)
     {
-        var indexEnd = log.Keys.End;
+        var indexEnd = log.Keys.EndOffset;
         var localStart = log.LogStartOffset;
         if (indexEnd < start || indexEnd >= localStart)
         {

@@ -48,8 +48,8 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StartInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ReminderInterval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan ReminderForAllInterval = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RoleResendInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan FullRoleResendInterval = TimeSpan.FromSeconds(15);
 
     private readonly ReplicaHost _host;
     private readonly IActorRef _region;
@@ -65,7 +65,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private MetadataImage? _previousImage;
-    private bool _isImageKnown;
+    private bool _hasAppliedFirstImage;
     private bool _needsRoleResend;
 
     public ReplicaManager(ReplicaHost host, IActorRef region, StaticSettings settings)
@@ -83,10 +83,10 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         Receive<StartFailed>(failed => OnStartFailed(failed.Id));
         Receive<Deleted>(deleted => OnFolderDeleted(deleted.Partition));
         Receive<StartsDue>(_ => StartNextReplicas());
-        Receive<ReminderDue>(due => OnReminderDue(due.IsForAll));
+        Receive<ReminderDue>(due => OnRoleResendDue(due.IsForAll));
         Timers!.StartPeriodicTimer("beginnings", new StartsDue(), StartInterval);
-        Timers.StartPeriodicTimer("reminder", new ReminderDue(IsForAll: false), ReminderInterval);
-        Timers.StartPeriodicTimer("reminder-for-all", new ReminderDue(IsForAll: true), ReminderForAllInterval);
+        Timers.StartPeriodicTimer("reminder", new ReminderDue(IsForAll: false), RoleResendInterval);
+        Timers.StartPeriodicTimer("reminder-for-all", new ReminderDue(IsForAll: true), FullRoleResendInterval);
     }
 
     public ITimerScheduler? Timers { get; set; }
@@ -108,14 +108,14 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private void OnMetadataChanged(ImageChange change)
     {
-        if (!_isImageKnown || change.ChangedConfigs.Count + change.DeletedTopics.Count > 0)
+        if (!_hasAppliedFirstImage || change.ChangedConfigs.Count + change.DeletedTopics.Count > 0)
         {
             _host.ApplyBrokerSettings(change.Image);
         }
 
-        if (!_isImageKnown)
+        if (!_hasAppliedFirstImage)
         {
-            _isImageKnown = true;
+            _hasAppliedFirstImage = true;
             RetireTopicsDeletedWhileLoading(change.Image);
         }
 
@@ -333,7 +333,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         }
     }
 
-    private void OnReminderDue(bool isForAll)
+    private void OnRoleResendDue(bool isForAll)
     {
         if (isForAll || _needsRoleResend)
         {

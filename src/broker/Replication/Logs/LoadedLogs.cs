@@ -66,7 +66,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
             {
                 var partition = new TopicPartition(topic.Name, index);
                 if (!topic.Partitions[index].Replicas.Contains(metadata.BrokerId)
-                    || directories.Holding(partition) is not null)
+                    || directories.FindDirectoryWithLog(partition) is not null)
                 {
                     continue;
                 }

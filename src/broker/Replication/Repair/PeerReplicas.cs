@@ -86,7 +86,7 @@ internal sealed class PeerReplicas(
         lock (link.Gate)
         {
             var canBePipelined = offset < 0;
-            if (canBePipelined && link.Open is { Requests.Count: < MaxPipelined } openBatch)
+            if (canBePipelined && link.OpenBatch is { Requests.Count: < MaxPipelined } openBatch)
             {
                 batch = openBatch;
             }
@@ -99,7 +99,7 @@ internal sealed class PeerReplicas(
                 batch = new Batch(requests, sending);
                 if (canBePipelined)
                 {
-                    link.Open = batch;
+                    link.OpenBatch = batch;
                 }
             }
 
@@ -114,15 +114,15 @@ internal sealed class PeerReplicas(
     private async Task<PeerResponse[]> SendWhenLinkIsFreeAsync(
         int brokerId, Link link, List<ReadReplicaRequest> requests, CancellationToken cancellationToken)
     {
-        Interlocked.Increment(ref link.Users);
-        await link.Turn.WaitAsync(cancellationToken).ConfigureAwait(false);
+        Interlocked.Increment(ref link.SenderCount);
+        await link.SendLock.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             lock (link.Gate)
             {
-                if (link.Open?.Requests == requests)
+                if (link.OpenBatch?.Requests == requests)
                 {
-                    link.Open = null;
+                    link.OpenBatch = null;
                 }
             }
 
@@ -135,13 +135,13 @@ internal sealed class PeerReplicas(
         }
         finally
         {
-            var remainingUsers = Interlocked.Decrement(ref link.Users);
+            var remainingUsers = Interlocked.Decrement(ref link.SenderCount);
             if (remainingUsers == 0 || cancellationToken.IsCancellationRequested)
             {
                 await link.CloseAsync().ConfigureAwait(false);
             }
 
-            link.Turn.Release();
+            link.SendLock.Release();
         }
     }
 
@@ -222,20 +222,20 @@ internal sealed class PeerReplicas(
     private sealed record Batch(List<ReadReplicaRequest> Requests, Task<PeerResponse[]> Responses);
 
     /// <summary>
-    /// The connection to one broker and its last failure. Only the holder of <see cref="Turn"/> uses them.
+    /// The connection to one broker and its last failure. Only the holder of <see cref="SendLock"/> uses them.
     /// </summary>
     private sealed class Link
     {
-        public int Users;
+        public int SenderCount;
 
         public Lock Gate { get; } = new();
 
         /// <summary>
         /// The batch that further requests join while it waits for its turn. Guarded by <see cref="Gate"/>.
         /// </summary>
-        public Batch? Open { get; set; }
+        public Batch? OpenBatch { get; set; }
 
-        public SemaphoreSlim Turn { get; } = new(1);
+        public SemaphoreSlim SendLock { get; } = new(1);
 
         public ILeaderConnection? Connection { get; set; }
 

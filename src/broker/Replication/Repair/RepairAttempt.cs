@@ -348,7 +348,7 @@ internal sealed class RepairAttempt(
 
         using (restore)
         {
-            while (await repairs.RunOnDiskThreadAsync(restore.MoveToMissing).ConfigureAwait(false))
+            while (await repairs.RunOnDiskThreadAsync(restore.CopyUntilNextMissingRange).ConfigureAwait(false))
             {
                 if (await TryFillGapFromPeersAsync(restore, sources).ConfigureAwait(false))
                 {
@@ -360,7 +360,7 @@ internal sealed class RepairAttempt(
                     return false;
                 }
 
-                restore.GiveUp();
+                restore.SkipMissingRange();
             }
 
             var isInstalled = false;
@@ -369,7 +369,7 @@ internal sealed class RepairAttempt(
             if (isInstalled)
             {
                 repairs.OnRepaired(replica, segment);
-                foreach (var range in restore.Lost.ToList())
+                foreach (var range in restore.LostRanges.ToList())
                 {
                     repairs.OnLost(replica, range);
                 }

@@ -116,7 +116,7 @@ internal sealed class FollowerAppends(
                 return new FollowResult(result.Error, Next: null, result.Message);
             }
 
-            log.EvictFollowed(batches.Length);
+            log.EvictReplicatedBytes(batches.Length);
             host.Traffic.CountReplicated(replica.TopicPartition.Topic, batches.Length);
         }
 

@@ -29,7 +29,7 @@ internal sealed class LeaderAppends(
     private const short AcksLeader = 1;
 
     /// <summary>The appends that wait for a shared write. They are neither validated nor written yet.</summary>
-    private readonly Queue<Append> _gathered = new();
+    private readonly Queue<Append> _gatheredAppends = new();
     private readonly KeyGuard _keyGuard = new(replica);
 
     /// <param name="hasMoreMessages">
@@ -37,7 +37,7 @@ internal sealed class LeaderAppends(
     /// </param>
     public void OnAppend(Append append, bool hasMoreMessages)
     {
-        if (_gathered.Count == 0)
+        if (_gatheredAppends.Count == 0)
         {
             if (!hasMoreMessages || append.Batch.Length > AppendRun.MaxBatchBytes)
             {
@@ -48,7 +48,7 @@ internal sealed class LeaderAppends(
             replica.Actor.Tell(GatheringEnded.Instance, ActorRefs.NoSender);
         }
 
-        _gathered.Enqueue(append);
+        _gatheredAppends.Enqueue(append);
     }
 
     /// <summary>
@@ -56,25 +56,25 @@ internal sealed class LeaderAppends(
     /// </summary>
     public void AppendGathered()
     {
-        if (_gathered.Count == 0)
+        if (_gatheredAppends.Count == 0)
         {
             return;
         }
 
-        var appendsInRun = new Queue<(Append Append, AppendResult Result)>(_gathered.Count);
+        var appendsInRun = new Queue<(Append Append, AppendResult Result)>(_gatheredAppends.Count);
         using var run = replica.Log.BeginRun(role.Epoch);
         try
         {
-            while (_gathered.TryPeek(out var append))
+            while (_gatheredAppends.TryPeek(out var append))
             {
                 if (CanShareWrite(append) && _keyGuard.TryAdd(append) && run.TryAdd(append.Batch.Span, out var result))
                 {
-                    appendsInRun.Enqueue((_gathered.Dequeue(), result));
+                    appendsInRun.Enqueue((_gatheredAppends.Dequeue(), result));
                 }
                 else
                 {
                     WriteRun(run, appendsInRun);
-                    AppendAlone(_gathered.Dequeue());
+                    AppendAlone(_gatheredAppends.Dequeue());
                 }
             }
 
@@ -93,7 +93,7 @@ internal sealed class LeaderAppends(
     /// <summary>Rejects the gathered appends when the actor stops.</summary>
     public void RejectGathered()
     {
-        while (_gathered.TryDequeue(out var append))
+        while (_gatheredAppends.TryDequeue(out var append))
         {
             append.Undelivered();
         }
@@ -168,7 +168,7 @@ internal sealed class LeaderAppends(
         }
         else if (append.AtOffset is { } offset
             && offset != replica.Log.LogEndOffset
-            && !replica.Log.HasAlready(append.Batch.Span))
+            && !replica.Log.IsDuplicateBatch(append.Batch.Span))
         {
             AcknowledgeIfStored(append, offset);
         }
@@ -283,7 +283,7 @@ internal sealed class LeaderAppends(
     private string? CheckDiskSpace(Append append)
     {
         var shortage = host.DiskSpace.ShortageFor(replica.Log, append.Batch.Length);
-        if (shortage is null || append.Origin != AppendOrigin.Client || replica.Log.HasAlready(append.Batch.Span))
+        if (shortage is null || append.Origin != AppendOrigin.Client || replica.Log.IsDuplicateBatch(append.Batch.Span))
         {
             return null;
         }
@@ -343,7 +343,7 @@ internal sealed class LeaderAppends(
     {
         var outcome =
             new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
-        var acknowledgeableOffset = leader.AdvanceOwnOffset();
+        var acknowledgeableOffset = leader.UpdateAcknowledgeableOffset();
         // A duplicate batch may already be committed. Complete it at once: in the queue it would wait, and perhaps
         // fail, with uncommitted batches.
         var queue = append.Acks switch

@@ -33,7 +33,7 @@ internal sealed class LeaderRole(
     /// If leadership returns within this time of a hand-over, the other replicas lack disk space too. If it returns
     /// later, the controller has restored the preferred leader, and the hand-over backoff is reset.
     /// </summary>
-    private const long HandOverRoundMs = 30_000;
+    private const long HandOverResetMs = 30_000;
 
     private const long LongAgoMs = long.MinValue / 2;
 
@@ -41,24 +41,24 @@ internal sealed class LeaderRole(
     /// The offset up to which the leader's own log counts for acknowledgements. This is the log end offset, except
     /// while <c>flush.messages</c> requires a flush first.
     /// </summary>
-    private long _ownOffset;
+    private long _acknowledgeableOffset;
     private bool _isFlushing;
     private long _handedOverMs = LongAgoMs;
 
     /// <summary>Starts to lead. The start of the epoch must be persisted.</summary>
     public void Lead(PartitionRegistration registration, int minInSyncReplicas)
     {
-        if (host.NowMs - _handedOverMs > HandOverRoundMs)
+        if (host.NowMs - _handedOverMs > HandOverResetMs)
         {
             _handedOverMs = LongAgoMs;
         }
 
-        _ownOffset = 0;
+        _acknowledgeableOffset = 0;
         var leader = new PartitionLeader(
             replica.Id.BrokerId, registration, minInSyncReplicas, replica.Log.LogEndOffset, replica.HighWatermark,
             host.NowMs,
             (long)host.Settings.MaxLag.TotalMilliseconds, host.FollowerBrokers,
-            host.Directory.FindInterruptedLeadership(replica.Id), AdvanceOwnOffset());
+            host.Directory.FindInterruptedLeadership(replica.Id), UpdateAcknowledgeableOffset());
         role.BecomeLeader(leader, prepare: () => PrepareLeadership(leader));
     }
 
@@ -101,11 +101,11 @@ internal sealed class LeaderRole(
     }
 
     /// <returns>The offset below which an append with acks=1 may be acknowledged.</returns>
-    public long AdvanceOwnOffset()
+    public long UpdateAcknowledgeableOffset()
     {
         var log = replica.Log;
-        _ownOffset = log.MustFlush ? Math.Max(_ownOffset, log.FlushedOffset) : log.LogEndOffset;
-        return _ownOffset;
+        _acknowledgeableOffset = log.MustFlush ? Math.Max(_acknowledgeableOffset, log.FlushedOffset) : log.LogEndOffset;
+        return _acknowledgeableOffset;
     }
 
     /// <summary>The leader's log has a new end.</summary>
@@ -134,7 +134,7 @@ internal sealed class LeaderRole(
         }
 
         leader.Fetched(fetched.Follower, fetched.BrokerEpoch, fetched.FetchOffset, host.NowMs, fetched.LeaderEndOffset);
-        var hasNewStart = leader.StartsAt(fetched.Follower, fetched.LogStartOffset);
+        var hasNewStart = leader.UpdateFollowerLogStart(fetched.Follower, fetched.LogStartOffset);
         // DeleteRecords waits until the log start offsets of all replicas have passed the deleted records.
         if (hasNewStart)
         {
@@ -155,7 +155,7 @@ internal sealed class LeaderRole(
             return;
         }
 
-        leader.Passed(host.NowMs);
+        leader.RecomputeHighWatermark(host.NowMs);
         ProposeIsr(leader);
         MoveHighWatermark(leader);
         if (host.Contact.IsLost)
@@ -198,7 +198,7 @@ internal sealed class LeaderRole(
         }
 
         // A lagging follower would lose records. No new records are taken, so the followers catch up quickly.
-        if (waitsForFollowers && leader.HeldByIsr < replica.Log.LogEndOffset)
+        if (waitsForFollowers && leader.MinIsrEndOffset < replica.Log.LogEndOffset)
         {
             return;
         }
@@ -220,7 +220,7 @@ internal sealed class LeaderRole(
     private void UpdateLocalProgress(PartitionLeader leader)
     {
         var log = replica.Log;
-        var acknowledgeableOffset = AdvanceOwnOffset();
+        var acknowledgeableOffset = UpdateAcknowledgeableOffset();
         acks.Unflushed.CompleteUpTo(acknowledgeableOffset);
         leader.Appended(log.LogEndOffset, acknowledgeableOffset);
         MoveHighWatermark(leader);
@@ -247,9 +247,9 @@ internal sealed class LeaderRole(
 
         // These records are on all in-sync replicas, which are fewer than min.insync.replicas: only more in-sync
         // replicas can commit them now.
-        if (leader.HeldByIsr > highWatermark)
+        if (leader.MinIsrEndOffset > highWatermark)
         {
-            acks.Uncommitted.FailUpTo(leader.HeldByIsr, ErrorCode.NotEnoughReplicasAfterAppend);
+            acks.Uncommitted.FailUpTo(leader.MinIsrEndOffset, ErrorCode.NotEnoughReplicasAfterAppend);
         }
 
         role.NotifyChanged();

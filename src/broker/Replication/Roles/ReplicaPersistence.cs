@@ -8,7 +8,7 @@ namespace Milena.Replication;
 /// </summary>
 internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, ILoggingAdapter logger)
 {
-    private readonly ReplicaHistory _headAtStart = ReplicaFactJournal.GetCurrentHistory(replica.Log);
+    private readonly ReplicaHistory _journalStateAtStart = ReplicaFactJournal.GetCurrentHistory(replica.Log);
 
     /// <summary>
     /// The state that events are applied to. Decisions read the published <see cref="Replica.History"/>.
@@ -22,10 +22,10 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
         // A replay does not describe this log if it was empty (the journal did not find the log), or if the previous
         // actor's last write arrived during it. Nothing is published then, so readers use the journal's current state.
         var isReplayValid = actor.LastSequenceNr > 0
-            && ReplicaFactJournal.GetCurrentHistory(replica.Log) == _headAtStart;
+            && ReplicaFactJournal.GetCurrentHistory(replica.Log) == _journalStateAtStart;
         if (isReplayValid)
         {
-            VerifyAndPublishState(_headAtStart);
+            VerifyAndPublishState(_journalStateAtStart);
         }
     }
 

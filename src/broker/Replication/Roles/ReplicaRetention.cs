@@ -120,7 +120,7 @@ internal sealed class ReplicaRetention(
 
     public void OnApplyRetention() => role.RunDiskOperation("retention failed", () =>
     {
-        var deletedSegments = replica.Log.DeleteExpiredSegments(replica.DeletableTo);
+        var deletedSegments = replica.Log.DeleteExpiredSegments(replica.DeletableEndOffset);
         replica.Log.ExpireProducers();
         // Retention may have sealed a segment.
         host.Logs.FlushIfDue(replica.Log);

@@ -36,7 +36,7 @@ internal sealed class TierRecovery(
     public void Begin(Assign assign)
     {
         _deferredAssignment = assign;
-        replica.WaitsForStore = true;
+        replica.WaitsForTieredStorage = true;
         // The role change makes TierMaintenance query the store.
         role.BecomePendingLeader(assign.Registration.LeaderEpoch);
     }
@@ -44,7 +44,7 @@ internal sealed class TierRecovery(
     public void Cancel()
     {
         _deferredAssignment = null;
-        replica.WaitsForStore = false;
+        replica.WaitsForTieredStorage = false;
     }
 
     /// <returns>The assignment to take now; null if none waits. An offline replica ignores it.</returns>

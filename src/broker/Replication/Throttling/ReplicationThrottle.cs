@@ -41,7 +41,7 @@ public sealed class ReplicationThrottle
         new(brokerId, quota, "follower.replication.throttled.replicas", "follower.replication.throttled.rate");
 
     /// <summary>Applies the settings of a committed image.</summary>
-    public void Follow(MetadataImage image, ConfigResolver configs)
+    public void ApplySettings(MetadataImage image, ConfigResolver configs)
     {
         Quota.BytesPerSecond = long.Parse(configs.BrokerValue(image, _rateSetting)!, CultureInfo.InvariantCulture);
         var throttled = new Dictionary<string, FrozenSet<int>?>();
@@ -57,13 +57,13 @@ public sealed class ReplicationThrottle
     }
 
     /// <summary>Whether the partition is throttled, so that its bytes count against the quota.</summary>
-    public bool Counts(TopicPartition partition) =>
+    public bool IsThrottled(TopicPartition partition) =>
         Volatile.Read(ref _throttledPartitionsByTopic).TryGetValue(partition.Topic, out var partitions)
         && (partitions is null || partitions.Contains(partition.Partition));
 
     public void Record(TopicPartition partition, long bytes)
     {
-        if (Counts(partition))
+        if (IsThrottled(partition))
         {
             Quota.Record(bytes);
         }
@@ -73,7 +73,7 @@ public sealed class ReplicationThrottle
     /// How long an out-of-sync replica of the partition must wait from now, by the current rate; zero if it need not
     /// wait.
     /// </summary>
-    public TimeSpan PauseOf(TopicPartition partition) => Counts(partition) ? Quota.Pause : TimeSpan.Zero;
+    public TimeSpan PauseOf(TopicPartition partition) => IsThrottled(partition) ? Quota.Pause : TimeSpan.Zero;
 
     /// <summary>
     /// Parses <c>partition:broker,…</c> into the partitions that are throttled on this broker; null for <c>*</c>, which

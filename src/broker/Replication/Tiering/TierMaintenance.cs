@@ -122,9 +122,9 @@ public sealed class TierMaintenance : IDisposable
         Replica replica, long offset, int leaderEpoch, CancellationToken cancellation)
     {
         var start = new TierStart(offset, leaderEpoch);
-        if (replica.Tier?.Knows(start) != true)
+        if (replica.Tier?.HasStartMark(start) != true)
         {
-            await TieredPartition.MarkAsync(_context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
+            await TieredPartition.WriteStartMarkAsync(_context, replica.Id.TopicId, replica.Id.Partition, start, cancellation)
                 .WaitAsync(cancellation).ConfigureAwait(false);
         }
 
@@ -135,7 +135,7 @@ public sealed class TierMaintenance : IDisposable
         bool CheckListedOrRelist()
         {
             var tier = replica.Tier;
-            if (tier?.Knows(start) == true)
+            if (tier?.HasStartMark(start) == true)
             {
                 return true;
             }
@@ -178,7 +178,7 @@ public sealed class TierMaintenance : IDisposable
     private IEnumerable<Replica> GetReplicasToList()
     {
         var withoutCurrentListing = TieredLeaders.Where(replica => replica.Tier is not { IsStale: false });
-        var waitingForStore = _replicas.All.Where(replica => replica.WaitsForStore);
+        var waitingForStore = _replicas.All.Where(replica => replica.WaitsForTieredStorage);
         return withoutCurrentListing.Concat(waitingForStore);
     }
 
@@ -208,7 +208,7 @@ public sealed class TierMaintenance : IDisposable
     /// <summary>Lists the objects that the store has for a partition.</summary>
     private async Task<bool> ListPartitionObjectsAsync(Replica replica, CancellationToken cancellation)
     {
-        if (replica.WaitsForStore)
+        if (replica.WaitsForTieredStorage)
         {
             var end = await TieredPartition.FindEndAsync(
                 _context, replica.Id.TopicId, replica.Id.Partition, cancellation).ConfigureAwait(false);

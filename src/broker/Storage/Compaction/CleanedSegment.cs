@@ -85,7 +85,7 @@ internal sealed class CleanedSegment : IDisposable
             return;
         }
 
-        _throttle?.Take(_pending.Length);
+        _throttle?.WaitForQuota(_pending.Length);
         Segment.Write(_pending.Span);
         Segment.Publish(Size);
         _pending.Clear();

@@ -20,7 +20,7 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
 
     /// <summary>Waits until the bytes may be read or written.</summary>
     /// <exception cref="OperationCanceledException">The cleaner stops.</exception>
-    public void Take(int bytes)
+    public void WaitForQuota(int bytes)
     {
         double earlierBytes;
         lock (_lock)

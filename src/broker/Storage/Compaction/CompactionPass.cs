@@ -311,7 +311,7 @@ internal sealed class CompactionPass(
             }
 
             log.DamageDetector.MarkSuspect(segment);
-            throw new UncleanableLogException($"There is {batches.FaultWithPlace}.");
+            throw new UncleanableLogException($"There is {batches.FaultWithLocation}.");
         }
         catch (UncleanableLogException) when (log.Segments.WasTruncatedSince(cleanable.Truncations))
         {

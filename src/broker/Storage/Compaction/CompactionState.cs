@@ -114,7 +114,7 @@ internal sealed class CompactionState(
     {
         lock (segments.Lock)
         {
-            if (!CanCompact || truncations != segments.Truncations || !segments.HasSealed(old))
+            if (!CanCompact || truncations != segments.Truncations || !segments.ContainsSealedSegments(old))
             {
                 return false;
             }

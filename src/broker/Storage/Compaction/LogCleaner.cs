@@ -94,7 +94,7 @@ public sealed class LogCleaner(
     /// <returns>False if the pass is postponed.</returns>
     private bool TryCleanLog(LogDirectory directory, Log log, in Cleanable cleanable)
     {
-        var repairs = log.Repairs;
+        var repairs = log.RepairCount;
         try
         {
             RunCompactionPass(directory, log, cleanable);
@@ -193,7 +193,7 @@ public sealed class LogCleaner(
             var movingPartitions = directories().SelectMany(directory => directory.Futures.Keys).ToHashSet();
             foreach (var directory in directories())
             {
-                _damagedLogs.RemoveWhere(damaged => damaged.Log.IsClosed || damaged.Log.Repairs != damaged.Repairs);
+                _damagedLogs.RemoveWhere(damaged => damaged.Log.IsClosed || damaged.Log.RepairCount != damaged.Repairs);
                 foreach (var log in directory.Logs.Values)
                 {
                     if (movingPartitions.Contains(log.TopicPartition) || IsExcludedFromCleaning(log))
@@ -233,7 +233,7 @@ public sealed class LogCleaner(
     }
 
     private bool IsExcludedFromCleaning(Log log) =>
-        _logsBeingCleaned.Contains(log) || _damagedLogs.Contains((log, log.Repairs)) || _deferredLogs.Contains(log);
+        _logsBeingCleaned.Contains(log) || _damagedLogs.Contains((log, log.RepairCount)) || _deferredLogs.Contains(log);
 
     private void RunCompactionPass(LogDirectory directory, Log log, in Cleanable cleanable)
     {
@@ -245,7 +245,7 @@ public sealed class LogCleaner(
             return;
         }
 
-        directory.KeepCleaned();
+        directory.PersistCleanedOffsets();
         var elapsedMs = (long)clock.GetElapsedTime(startTimestamp).TotalMilliseconds;
         StorageEvents.Cleaned(
             logger, log.TopicPartition, report.Until, report.BytesBefore, report.BytesAfter, elapsedMs);

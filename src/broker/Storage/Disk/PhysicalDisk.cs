@@ -232,7 +232,7 @@ public sealed class PhysicalDisk : IDisk
         // A consumer of old records must not make the other connections of its event loop wait for the disk.
         private int ReadSome(long position, Span<byte> destination)
         {
-            if (EventLoop.OfThread is not null)
+            if (EventLoop.ForCurrentThread is not null)
             {
                 var cachedBytes = CachedFile.Read(handle, position, destination, out var needsDisk);
                 if (cachedBytes > 0)

@@ -63,7 +63,7 @@ internal sealed class BatchReader(
     public int Position { get; private set; }
 
     /// <summary>The position after the last intact batch.</summary>
-    public int Next { get; private set; }
+    public int NextPosition { get; private set; }
 
     /// <summary>The offset after the last intact batch.</summary>
     public long NextOffset { get; private set; } = bounds.Segment.BaseOffset;
@@ -76,12 +76,12 @@ internal sealed class BatchReader(
     /// </summary>
     public int? FollowingEpoch { get; init; }
 
-    public bool IsLast => Next == bounds.Size || NextOffset == bounds.EndOffset;
+    public bool IsLast => NextPosition == bounds.Size || NextOffset == bounds.EndOffset;
 
-    /// <summary>Describes the damage at <see cref="Next"/>; null if none has been found.</summary>
+    /// <summary>Describes the damage at <see cref="NextPosition"/>; null if none has been found.</summary>
     public string? Fault { get; private set; }
 
-    public string FaultWithPlace => $"{Fault} at position {Next} of {Path.GetFileName(bounds.Segment.Path)}";
+    public string FaultWithLocation => $"{Fault} at position {NextPosition} of {Path.GetFileName(bounds.Segment.Path)}";
 
     /// <summary>
     /// Moves close to the batch that holds an offset. Earlier batches are skipped by their headers alone, as long as
@@ -91,11 +91,11 @@ internal sealed class BatchReader(
     public bool Seek(long offset)
     {
         var isIndexValid = bounds.Segment.TryFindStart(offset, bounds.Size, out var position, out var baseOffset);
-        Next = position;
+        NextPosition = position;
         NextOffset = baseOffset;
         while (TryPeek(out var header) && header.LastOffset < offset && IsContiguousWithNeighbours(header))
         {
-            Next += header.SizeInBytes;
+            NextPosition += header.SizeInBytes;
             NextOffset = header.NextOffset;
         }
         return isIndexValid;
@@ -119,13 +119,13 @@ internal sealed class BatchReader(
             return false;
         }
 
-        Next = position;
+        NextPosition = position;
         NextOffset = offset;
         return true;
     }
 
     /// <summary>Reads the header of the next batch, without checking the batch.</summary>
-    public bool TryPeek(out RecordBatchHeader header) => TryReadHeader(Next, out header);
+    public bool TryPeek(out RecordBatchHeader header) => TryReadHeader(NextPosition, out header);
 
     public bool MoveNext()
     {
@@ -134,7 +134,7 @@ internal sealed class BatchReader(
             return false;
         }
 
-        if (Next >= bounds.Size)
+        if (NextPosition >= bounds.Size)
         {
             var isGapAllowed = bounds.MayEndEarly || bounds.EndOffset - NextOffset >= MinGapBetweenSegments;
             if (!isGapAllowed)
@@ -144,14 +144,14 @@ internal sealed class BatchReader(
 
             return false;
         }
-        Fault = FindFaultAt(Next, out _header);
+        Fault = FindFaultAt(NextPosition, out _header);
         if (Fault is not null)
         {
             return false;
         }
 
-        Position = Next;
-        Next += _header.SizeInBytes;
+        Position = NextPosition;
+        NextPosition += _header.SizeInBytes;
         NextOffset = _header.NextOffset;
         Epoch = _header.LeaderEpoch;
         return true;
@@ -168,13 +168,13 @@ internal sealed class BatchReader(
             resumePosition = position;
         }
 
-        var damage = new DamagedRange(NextOffset, resumeOffset, FaultWithPlace)
+        var damage = new DamagedRange(NextOffset, resumeOffset, FaultWithLocation)
         {
-            Position = Next,
+            Position = NextPosition,
             ResumePosition = resumePosition,
         };
         Fault = null;
-        Next = damage.ResumePosition;
+        NextPosition = damage.ResumePosition;
         NextOffset = damage.To;
         return damage;
     }
@@ -200,10 +200,10 @@ internal sealed class BatchReader(
     private bool IsBuffered(int position, int bytes) =>
         position >= _bufferedFrom && position - _bufferedFrom <= _bufferedBytes - bytes;
 
-    /// <param name="header">The header of the batch at <see cref="Next"/>.</param>
+    /// <param name="header">The header of the batch at <see cref="NextPosition"/>.</param>
     private bool IsContiguousWithNeighbours(in RecordBatchHeader header) =>
         header.BaseOffset == NextOffset
-        && TryReadHeader(Next + header.SizeInBytes, out var following)
+        && TryReadHeader(NextPosition + header.SizeInBytes, out var following)
         && following.BaseOffset == header.NextOffset;
 
     private bool TryFindIntactBatch(out int position, out RecordBatchHeader header)
@@ -211,7 +211,7 @@ internal sealed class BatchReader(
         // First trust the damaged batch's length, because its records may hold bytes that look like a batch.
         if (TryPeek(out var damaged))
         {
-            position = Next + damaged.SizeInBytes;
+            position = NextPosition + damaged.SizeInBytes;
             if (FindFaultAt(position, out header) is null && header.BaseOffset <= damaged.NextOffset)
             {
                 return true;
@@ -219,7 +219,7 @@ internal sealed class BatchReader(
         }
 
         // Then try every position at which a header would have the current magic byte.
-        for (position = Next + 1; !LoadBytes(position, RecordBatchHeader.Size, readBytes).IsEmpty; position++)
+        for (position = NextPosition + 1; !LoadBytes(position, RecordBatchHeader.Size, readBytes).IsEmpty; position++)
         {
             var candidates = _buffer!.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._bufferedBytes];
             var distance = candidates.IndexOf(RecordBatchHeader.CurrentMagic);
@@ -369,7 +369,7 @@ internal sealed class BatchReader(
             _buffer.Clear();
             _buffer.Free(bytesToRead);
             _buffer.Advance(bytesToRead);
-            throttle?.Take(bytesToRead);
+            throttle?.WaitForQuota(bytesToRead);
             _bufferedFrom = position;
             _bufferedBytes = bounds.Segment.ReadIfPresent(position, _buffer.Span);
         }

@@ -23,7 +23,7 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
     public void MarkSuspectIfDamageIsNew(Segment segment, BatchReader reader)
     {
         var isKnownDamage = segment.Damage.Any(
-            range => range.Position <= reader.Next && reader.Next <= range.ResumePosition);
+            range => range.Position <= reader.NextPosition && reader.NextPosition <= range.ResumePosition);
         if (!isKnownDamage)
         {
             MarkSuspect(segment);

@@ -11,7 +11,7 @@ internal static class DamagedFiles
 
     /// <summary>Copies a segment from a position on, and makes the copy durable.</summary>
     /// <param name="offset">The first offset that belongs at the position.</param>
-    public static void Keep(IDisk disk, Segment segment, int position, long offset)
+    public static void SaveCopyOfTail(IDisk disk, Segment segment, int position, long offset)
     {
         using var copy = disk.Open(FindUnusedPath(disk, segment.Folder, offset), FileOpenMode.ReadWrite);
         var chunk = new byte[Math.Min(ChunkBytes, segment.Size - position)];
@@ -32,7 +32,7 @@ internal static class DamagedFiles
     }
 
     /// <summary>Renames a whole segment's file. The caller deletes its indexes.</summary>
-    public static void Keep(IDisk disk, Segment segment) =>
+    public static void SetSegmentAside(IDisk disk, Segment segment) =>
         disk.MoveFile(segment.Path, FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
 
     /// <summary>Deletes the files below the log's first segment, because retention would have deleted their records.</summary>

@@ -51,12 +51,12 @@ public sealed class LogRestore : IDisposable
     /// <summary>Whether records came from another replica.</summary>
     public bool HasCopied { get; private set; }
 
-    /// <summary>The ranges that <see cref="GiveUp"/> has left out.</summary>
-    public ImmutableArray<DamagedRange> Lost { get; private set; } = [];
+    /// <summary>The ranges that <see cref="SkipMissingRange"/> has left out.</summary>
+    public ImmutableArray<DamagedRange> LostRanges { get; private set; } = [];
 
     internal int Truncations { get; }
-    internal Segment[] Old => [.. _oldSegments.Select(bounds => bounds.Segment)];
-    internal Segment[] New => [.. _newSegments.Select(segment => segment.Segment)];
+    internal Segment[] OldSegments => [.. _oldSegments.Select(bounds => bounds.Segment)];
+    internal Segment[] NewSegments => [.. _newSegments.Select(segment => segment.Segment)];
     internal long EndOffset => _oldSegments[^1].EndOffset;
     internal IReadOnlyList<EpochStart> Epochs => _epochs;
 
@@ -65,7 +65,7 @@ public sealed class LogRestore : IDisposable
 
     /// <summary>Copies intact batches up to the next range that is missing.</summary>
     /// <returns>False when the new segments are complete and durable.</returns>
-    public bool MoveToMissing() => _missingRangeEnds.MoveNext();
+    public bool CopyUntilNextMissingRange() => _missingRangeEnds.MoveNext();
 
     /// <summary>
     /// Takes another replica's batches from <see cref="MissingFrom"/> on. What lies after the missing range is ignored.
@@ -115,7 +115,7 @@ public sealed class LogRestore : IDisposable
     /// <summary>
     /// Leaves the missing range out, as a gap in the offsets. Only its transaction markers are written again.
     /// </summary>
-    public void GiveUp()
+    public void SkipMissingRange()
     {
         var markers = LostMarkers.Reconstruct(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo);
         var openProducerIds = _producers.Producers.Values
@@ -128,7 +128,7 @@ public sealed class LogRestore : IDisposable
             reason += $"; the outcome of a transaction may be lost with them, for the producers {producerList}";
         }
 
-        Lost = Lost.Add(new DamagedRange(MissingFrom, MissingTo, reason));
+        LostRanges = LostRanges.Add(new DamagedRange(MissingFrom, MissingTo, reason));
         foreach (var (offset, (producerId, type)) in markers ?? [])
         {
             AppendTransactionMarker(offset, producerId, type);
@@ -307,7 +307,7 @@ public sealed class LogRestore : IDisposable
 
         // If batches were left out, an intact old index lists the aborted transactions more reliably than a replay.
         IEnumerable<AbortedTransaction> aborted = _abortedTransactions;
-        if (!Lost.IsEmpty && _currentOldSegment.Segment.Transactions.Verify())
+        if (!LostRanges.IsEmpty && _currentOldSegment.Segment.Transactions.Verify())
         {
             aborted = _currentOldSegment.Segment.Transactions.Entries();
         }
@@ -320,7 +320,7 @@ public sealed class LogRestore : IDisposable
         _abortedTransactions.Clear();
         target.Finish();
         _target = null;
-        if (Lost.IsEmpty)
+        if (LostRanges.IsEmpty)
         {
             _snapshots[_endOffset] = ProducerSnapshot.Write(_producers.Producers.Values);
         }

@@ -63,26 +63,26 @@ internal sealed class SegmentRepair(
     public bool TryInstall(LogRestore restore, long sourcePurgedOffset)
     {
         var isInstalled = false;
-        var oldSegments = restore.Old;
+        var oldSegments = restore.OldSegments;
         folder.GuardWrite(() => compaction.Purged.Raise(Math.Min(sourcePurgedOffset, restore.EndOffset)));
         segments.Change(() =>
         {
-            if (restore.Truncations != segments.Truncations || !segments.HasSealed(oldSegments))
+            if (restore.Truncations != segments.Truncations || !segments.ContainsSealedSegments(oldSegments))
             {
                 return;
             }
 
-            if (!restore.Lost.IsEmpty)
+            if (!restore.LostRanges.IsEmpty)
             {
                 KeepDamagedFiles(oldSegments);
             }
 
             if (LacksEarlierTransactions(oldSegments[0]))
             {
-                Array.ForEach(restore.New, MarkReplayedAcrossDamage);
+                Array.ForEach(restore.NewSegments, MarkReplayedAcrossDamage);
             }
 
-            segments.Swap(oldSegments, restore.New);
+            segments.Swap(oldSegments, restore.NewSegments);
             // The other replica may have compacted less, so the copied range must be compacted again.
             if (restore.HasCopied)
             {
@@ -142,7 +142,7 @@ internal sealed class SegmentRepair(
     {
         foreach (var segment in old.Where(segment => segment.Size > 0 && segment.IsFilePresent))
         {
-            DamagedFiles.Keep(folder.Disk, segment, position: 0, segment.BaseOffset);
+            DamagedFiles.SaveCopyOfTail(folder.Disk, segment, position: 0, segment.BaseOffset);
         }
     }
 
@@ -168,7 +168,7 @@ internal sealed class SegmentRepair(
         var reachesLogEnd = nextSegment == segments.Active && nextSegment.Size == 0;
         if (reachesLogEnd)
         {
-            if (!matchesStoredState || restore.Old.Any(segment => segment.WasReplayedAcrossDamage))
+            if (!matchesStoredState || restore.OldSegments.Any(segment => segment.WasReplayedAcrossDamage))
             {
                 producers.Rebuild();
                 producers.PublishFirstUnstableOffset();

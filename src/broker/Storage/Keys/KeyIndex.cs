@@ -54,7 +54,7 @@ public sealed class KeyIndex
     }
 
     /// <summary>The offset up to which the log is indexed; -1 while the index is not loaded. Exclusive.</summary>
-    public long End
+    public long EndOffset
     {
         get
         {
@@ -175,7 +175,7 @@ public sealed class KeyIndex
     /// </summary>
     /// <param name="onlyTransactional">Whether only records of transactions count.</param>
     /// <exception cref="InvalidDataException">The log is damaged.</exception>
-    public bool HasNoneSince(KeyHash hash, long offset, bool onlyTransactional = false)
+    public bool HasNoEntrySince(KeyHash hash, long offset, bool onlyTransactional = false)
     {
         lock (_lock)
         {
@@ -245,7 +245,7 @@ public sealed class KeyIndex
     /// <exception cref="ObjectDisposedException">The log is closed.</exception>
     public bool Advance(long start, long keepFrom, int flushEntries, CancellationToken cancellationToken)
     {
-        if (End < 0)
+        if (EndOffset < 0)
         {
             LoadRuns(start);
         }
@@ -298,7 +298,7 @@ public sealed class KeyIndex
         return true;
     }
 
-    /// <summary>Adds batches from tiered storage, which were read at <see cref="End"/>.</summary>
+    /// <summary>Adds batches from tiered storage, which were read at <see cref="EndOffset"/>.</summary>
     /// <param name="emptyUntil">If there are no batches: the offset at which the records continue.</param>
     public void AddTiered(long readAt, ReadOnlySpan<byte> batches, long emptyUntil)
     {

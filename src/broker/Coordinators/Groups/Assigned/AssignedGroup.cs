@@ -10,26 +10,26 @@ namespace Milena.Coordinators.Groups.Assigned;
 internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(id)
     where TMember : AssignedMember
 {
-    private readonly Dictionary<string, PartitionSet> _targets = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int> _subscribers = new(StringComparer.Ordinal);
-    private ImmutableDictionary<string, TopicImage>? _topicsSeen;
+    private readonly Dictionary<string, PartitionSet> _targetAssignments = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _subscriberCountByTopic = new(StringComparer.Ordinal);
+    private ImmutableDictionary<string, TopicImage>? _lastSeenTopics;
 
-    public IReadOnlyCollection<string> SubscribedTopics => _subscribers.Keys;
+    public IReadOnlyCollection<string> SubscribedTopics => _subscriberCountByTopic.Keys;
 
-    public override bool IsSubscribedTo(string topic) => _subscribers.ContainsKey(topic);
+    public override bool IsSubscribedTo(string topic) => _subscriberCountByTopic.ContainsKey(topic);
 
-    public PartitionSet GetTarget(string memberId) => _targets.GetValueOrDefault(memberId, PartitionSet.Empty);
+    public PartitionSet GetTarget(string memberId) => _targetAssignments.GetValueOrDefault(memberId, PartitionSet.Empty);
 
     /// <summary>Sets a member's target assignment. An empty assignment is treated like none.</summary>
     public void SetTarget(string memberId, PartitionSet? share)
     {
         if (share is { Count: > 0 })
         {
-            _targets[memberId] = share;
+            _targetAssignments[memberId] = share;
         }
         else
         {
-            _targets.Remove(memberId);
+            _targetAssignments.Remove(memberId);
         }
     }
 
@@ -63,12 +63,12 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
     public bool HaveTopicsChanged(MetadataImage cluster, bool subscriptionsChanged, out long hash)
     {
         hash = TopicsHash;
-        if (ReferenceEquals(_topicsSeen, cluster.TopicsByName) && !subscriptionsChanged)
+        if (ReferenceEquals(_lastSeenTopics, cluster.TopicsByName) && !subscriptionsChanged)
         {
             return false;
         }
 
-        _topicsSeen = cluster.TopicsByName;
+        _lastSeenTopics = cluster.TopicsByName;
         hash = ComputeTopicsHash(SubscribedTopics, cluster);
         return hash != TopicsHash;
     }
@@ -83,7 +83,7 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
     /// </summary>
     protected void RecountSubscribers()
     {
-        _subscribers.Clear();
+        _subscriberCountByTopic.Clear();
         foreach (var member in Members)
         {
             AdjustSubscriberCounts(member, 1);
@@ -94,14 +94,14 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
     {
         foreach (var topic in TopicsOf(member))
         {
-            var count = _subscribers.GetValueOrDefault(topic) + delta;
+            var count = _subscriberCountByTopic.GetValueOrDefault(topic) + delta;
             if (count == 0)
             {
-                _subscribers.Remove(topic);
+                _subscriberCountByTopic.Remove(topic);
             }
             else
             {
-                _subscribers[topic] = count;
+                _subscriberCountByTopic[topic] = count;
             }
         }
     }

@@ -55,12 +55,12 @@ internal static class ClassicRecords
     /// <summary>An upper bound on the size of the group's record in a batch.</summary>
     public static long GetMaxRecordBytes(ClassicGroup group)
     {
-        var bytes = RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType)
+        var bytes = RecordSizes.MaxOverheadBytes + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType)
             + RecordSizes.OfText(group.ProtocolName)
             + RecordSizes.OfText(group.LeaderId);
         foreach (var member in group.Members)
         {
-            bytes += RecordSizes.Fixed + RecordSizes.OfText(member.Id) + RecordSizes.OfText(member.InstanceId)
+            bytes += RecordSizes.MaxOverheadBytes + RecordSizes.OfText(member.Id) + RecordSizes.OfText(member.InstanceId)
                 + RecordSizes.OfText(member.ClientId)
                 + RecordSizes.OfText(member.ClientHost)
                 + member.MetadataFor(group.ProtocolName).Length + member.Assignment.Length;

@@ -9,12 +9,12 @@ internal static class GroupResponses
     /// <summary>
     /// From this version on a JoinGroup without a member id gets one, to be used in a second request (KIP-394).
     /// </summary>
-    public const short JoinRequiresMemberId = 4;
+    public const short FirstVersionRequiringMemberId = 4;
 
     private const short FirstVersionWithNullProtocolName = 7;
 
     /// <summary>From this version on the leader can be instructed not to assign (KIP-814).</summary>
-    public const short JoinCanSkipAssignment = 9;
+    public const short FirstVersionWithSkipAssignment = 9;
 
     /// <summary>
     /// Responds to a JoinGroup with an error. The protocol name is null if the version allows that, and otherwise
@@ -52,7 +52,7 @@ internal static class GroupResponses
     public static void ReplyToStaticRejoin(
         this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, string? formerLeader)
     {
-        if (waiting.ApiVersion < JoinCanSkipAssignment)
+        if (waiting.ApiVersion < FirstVersionWithSkipAssignment)
         {
             step.Effects.Reply(waiting.ReplyTo, CreateJoinResponse(waiting, group, member.Id, formerLeader ?? ""));
             return;

@@ -120,7 +120,7 @@ internal sealed class JoinHandler(
         {
             JoinStaticMember(group, join, instanceId, step);
         }
-        else if (join.ParkedRequest.ApiVersion >= GroupResponses.JoinRequiresMemberId)
+        else if (join.ParkedRequest.ApiVersion >= GroupResponses.FirstVersionRequiringMemberId)
         {
             AssignMemberId(group, join, step);
         }

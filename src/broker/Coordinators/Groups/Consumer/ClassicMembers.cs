@@ -81,7 +81,7 @@ internal sealed class ClassicMembers(
         var memberId = request.MemberId.Length > 0 ? request.MemberId : $"{envelope.ClientId}-{newGuid()}";
         if (request.MemberId.Length == 0
             && request.GroupInstanceId is null
-            && envelope.ApiVersion >= GroupResponses.JoinRequiresMemberId)
+            && envelope.ApiVersion >= GroupResponses.FirstVersionRequiringMemberId)
         {
             return CreateErrorResponse(ErrorCode.MemberIdRequired, memberId);
         }

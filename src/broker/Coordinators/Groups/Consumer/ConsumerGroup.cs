@@ -21,7 +21,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     /// </summary>
     private const short FirstCommitVersionWithMemberEpoch = 9;
 
-    private readonly Dictionary<string, string> _staticMembers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _memberIdsByInstanceId = new(StringComparer.Ordinal);
     private readonly Dictionary<PartitionId, string> _owners = [];
 
     /// <summary>True if the cached state must be computed again.</summary>
@@ -62,7 +62,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         base.Set(member);
         if (member.InstanceId is not null)
         {
-            _staticMembers[member.InstanceId] = member.Id;
+            _memberIdsByInstanceId[member.InstanceId] = member.Id;
         }
 
         foreach (var partition in member.Held)
@@ -81,9 +81,9 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         }
 
         ReleasePartitions(member);
-        if (member.InstanceId is not null && _staticMembers.GetValueOrDefault(member.InstanceId) == memberId)
+        if (member.InstanceId is not null && _memberIdsByInstanceId.GetValueOrDefault(member.InstanceId) == memberId)
         {
-            _staticMembers.Remove(member.InstanceId);
+            _memberIdsByInstanceId.Remove(member.InstanceId);
         }
 
         _isStateStale = true;
@@ -97,7 +97,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     public bool TryGetStaticMember(string instanceId, [NotNullWhen(true)] out ConsumerMember? member)
     {
         member = null;
-        return _staticMembers.TryGetValue(instanceId, out var memberId) && TryGetMember(memberId, out member);
+        return _memberIdsByInstanceId.TryGetValue(instanceId, out var memberId) && TryGetMember(memberId, out member);
     }
 
     /// <summary>Stores the topics that a regular expression matches. Null removes the expression.</summary>

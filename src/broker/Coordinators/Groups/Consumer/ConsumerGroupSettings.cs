@@ -56,12 +56,12 @@ public sealed record ConsumerGroupSettings : EpochGroupSettings
     };
 
     public TimeSpan SessionTimeoutOf(string groupId, MetadataImage cluster) =>
-        SessionTimeout.TimeOf("consumer.session.timeout.ms", groupId, cluster);
+        SessionTimeout.GetDurationForGroup("consumer.session.timeout.ms", groupId, cluster);
 
     public TimeSpan HeartbeatIntervalOf(string groupId, MetadataImage cluster) =>
-        HeartbeatInterval.TimeOf("consumer.heartbeat.interval.ms", groupId, cluster);
+        HeartbeatInterval.GetDurationForGroup("consumer.heartbeat.interval.ms", groupId, cluster);
 
     public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
-        AssignmentInterval.InForce("group.consumer.assignment.interval.ms", BrokerId, cluster)
-            .TimeOf("consumer.assignment.interval.ms", groupId, cluster);
+        AssignmentInterval.WithDynamicDefault("group.consumer.assignment.interval.ms", BrokerId, cluster)
+            .GetDurationForGroup("consumer.assignment.interval.ms", groupId, cluster);
 }

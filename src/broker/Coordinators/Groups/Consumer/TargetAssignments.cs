@@ -85,7 +85,7 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
         var subscribers = group.Members.Select(member => CreateSubscriber(group, member, cluster)).ToList();
         var targets = SelectAssignor(group).Assign(subscribers);
         var bytes = targets.Sum(target =>
-            (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key)
+            (long)RecordSizes.MaxOverheadBytes + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key)
                 + (target.Value.Count * BytesPerPartition));
         if (bytes > maxBatchBytes)
         {

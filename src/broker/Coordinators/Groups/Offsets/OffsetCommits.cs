@@ -131,7 +131,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             }
         }
 
-        return groups.InTransactions.CheckProducerEpoch(producer);
+        return groups.PendingOffsets.CheckProducerEpoch(producer);
     }
 
     private ErrorCode CommitOffset(
@@ -172,13 +172,13 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             step.Effects.Producer = producer;
             step.Effects.Append(
                 OffsetRecords.OfOffset(request.GroupId, topic.Name, partition.PartitionIndex, committed));
-            groups.InTransactions.Set(producer.Value, request.GroupId, topic.Name, partition.PartitionIndex, committed);
+            groups.PendingOffsets.Set(producer.Value, request.GroupId, topic.Name, partition.PartitionIndex, committed);
             return ErrorCode.None;
         }
 
         group ??= groups.GetOrCreateForOffsets(request.GroupId);
 
-        groups.InTransactions.Supersede(group.Id, topic.Name, partition.PartitionIndex);
+        groups.PendingOffsets.Supersede(group.Id, topic.Name, partition.PartitionIndex);
         group.Offsets.Set(topic.Name, partition.PartitionIndex, committed);
         step.Effects.Append(OffsetRecords.OfOffset(group.Id, topic.Name, partition.PartitionIndex, committed));
         return ErrorCode.None;
@@ -229,9 +229,9 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             }
 
             if (group.Offsets.TryGet(topic.Name, partition.PartitionIndex, out _)
-                || groups.InTransactions.Has(group.Id, topic.Name, partition.PartitionIndex))
+                || groups.PendingOffsets.Has(group.Id, topic.Name, partition.PartitionIndex))
             {
-                groups.InTransactions.Supersede(group.Id, topic.Name, partition.PartitionIndex);
+                groups.PendingOffsets.Supersede(group.Id, topic.Name, partition.PartitionIndex);
                 group.Offsets.Remove(topic.Name, partition.PartitionIndex);
                 step.Effects.Append(OffsetRecords.OffsetTombstone(group.Id, topic.Name, partition.PartitionIndex));
             }

@@ -134,7 +134,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         }
 
         // A non-transactional record would discard the pending offset of an open transaction for this partition.
-        if (groups.InTransactions.Has(groupRequest.GroupId, topic.Name, change.PartitionIndex))
+        if (groups.PendingOffsets.Has(groupRequest.GroupId, topic.Name, change.PartitionIndex))
         {
             return false;
         }
@@ -159,7 +159,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         return true;
     }
 
-    private static bool KeepsOffset(CopyGroupOffsetsRequest.OffsetChange change) => change.Offset == NoOffset;
+    private static bool ChangesOnlySourceOffset(CopyGroupOffsetsRequest.OffsetChange change) => change.Offset == NoOffset;
 
     private static bool IsExpectedState(CommittedOffset? stored, CopyGroupOffsetsRequest.OffsetChange change)
     {
@@ -169,7 +169,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             return false;
         }
 
-        if (KeepsOffset(change))
+        if (ChangesOnlySourceOffset(change))
         {
             return stored is not null;
         }
@@ -182,7 +182,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
     private static CommittedOffset CreateChangedOffset(
         CommittedOffset? former, CopyGroupOffsetsRequest.OffsetChange change, Guid topicId, long nowMs)
     {
-        if (KeepsOffset(change))
+        if (ChangesOnlySourceOffset(change))
         {
             // Drop the expiry time, because the record version that stores it has no field for the source offset.
             return former!.Value with

@@ -28,7 +28,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
 
     public void ExpiryTimerFired(in Step step)
     {
-        groups.InTransactions.Expire(step.WallTimeMs);
+        groups.PendingOffsets.Expire(step.WallTimeMs);
         var budget = MaxTombstonesPerStep;
         foreach (var group in groups.All.ToArray())
         {
@@ -83,7 +83,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
     /// </summary>
     private void PurgeTransactionalOffsets(ref int budget, in Step step)
     {
-        foreach (var (groupId, name, partition, pending) in groups.InTransactions.GetLatestOffsets())
+        foreach (var (groupId, name, partition, pending) in groups.PendingOffsets.GetLatestOffsets())
         {
             if (budget > 0 && _deletedTopics.Exists(topic => topic.Name == name && MatchesTopicId(topic, pending)))
             {
@@ -103,7 +103,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         {
             // Any offset that is still pending belongs to a new topic with this name, and a tombstone would discard it
             // too. The old offset can safely stay in that case, because OffsetFetch filters it out by its topic id.
-            var mayStay = committed.TopicId != Guid.Empty && groups.InTransactions.Has(group.Id, topic.Name, partition);
+            var mayStay = committed.TopicId != Guid.Empty && groups.PendingOffsets.Has(group.Id, topic.Name, partition);
             if (budget > 0 && MatchesTopicId(topic, committed) && !mayStay)
             {
                 DeleteOffset(group.Id, topic.Name, partition, ref budget, step);
@@ -118,14 +118,14 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             group.Offsets.Remove(topic, partition);
         }
 
-        groups.InTransactions.Supersede(groupId, topic, partition);
+        groups.PendingOffsets.Supersede(groupId, topic, partition);
         step.Effects.Append(OffsetRecords.OffsetTombstone(groupId, topic, partition));
         budget--;
     }
 
     private void ExpireOffsetsAndGroup(Group group, ref int budget, in Step step)
     {
-        if (groups.InTransactions.HasAny(group.Id))
+        if (groups.PendingOffsets.HasAny(group.Id))
         {
             return;
         }

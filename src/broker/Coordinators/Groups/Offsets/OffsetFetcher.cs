@@ -47,7 +47,7 @@ internal sealed class OffsetFetcher(GroupTable groups)
                     ? FetchAllOffsets(group)
                     : groupRequest.Topics.ConvertAll(topic => FetchTopicOffsets(group, topic)),
             };
-            if (request.RequireStable && groups.InTransactions.HasAny(groupRequest.GroupId))
+            if (request.RequireStable && groups.PendingOffsets.HasAny(groupRequest.GroupId))
             {
                 HideUnstableOffsets(groupResponse);
             }
@@ -65,7 +65,7 @@ internal sealed class OffsetFetcher(GroupTable groups)
             for (var index = 0; index < topic.Partitions.Count; index++)
             {
                 var partition = topic.Partitions[index].PartitionIndex;
-                if (groups.InTransactions.Has(groupResponse.GroupId, topic.Name, partition))
+                if (groups.PendingOffsets.Has(groupResponse.GroupId, topic.Name, partition))
                 {
                     topic.Partitions[index] = CreateNoOffsetResult(partition, ErrorCode.UnstableOffsetCommit);
                 }

@@ -15,7 +15,7 @@ internal sealed class OffsetReplay(GroupTable groups)
             return false;
         }
 
-        groups.InTransactions.Set(producer, key.Group, key.Topic, key.Partition, committed.Value);
+        groups.PendingOffsets.Set(producer, key.Group, key.Topic, key.Partition, committed.Value);
         return true;
     }
 
@@ -30,7 +30,7 @@ internal sealed class OffsetReplay(GroupTable groups)
             return false;
         }
 
-        groups.InTransactions.Supersede(key.Group, key.Topic, key.Partition);
+        groups.PendingOffsets.Supersede(key.Group, key.Topic, key.Partition);
         if (committed is not null)
         {
             Commit(key.Group, key.Topic, key.Partition, committed.Value);

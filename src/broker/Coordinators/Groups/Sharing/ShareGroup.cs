@@ -38,14 +38,14 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
     /// <summary>The epoch of a new group, as in Kafka. The first member that joins raises it.</summary>
     private const int FirstEpoch = 1;
 
-    private readonly ShareWork _work;
+    private readonly ShareWork _stateCalls;
 
     public ShareGroup(string id, ShareWork work)
         : base(id)
     {
         ProtocolType = TypeName;
         Epoch = FirstEpoch;
-        _work = work;
+        _stateCalls = work;
     }
 
     public override string Type => TypeName;
@@ -82,13 +82,13 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
 
     public override bool IsReadyForDeletion(in Step step)
     {
-        if (!_work.IsBusy(Id) && Initialized.Count + Initializing.Count > 0)
+        if (!_stateCalls.IsBusy(Id) && Initialized.Count + Initializing.Count > 0)
         {
             var call = DeleteStates(Initialized.Union(Initializing), step);
-            _work.StartCall(call, step);
+            _stateCalls.StartCall(call, step);
         }
 
-        return !_work.IsBusy(Id);
+        return !_stateCalls.IsBusy(Id);
     }
 
     /// <summary>

@@ -6,16 +6,16 @@ namespace Milena.Coordinators.Groups.Sharing;
 /// <summary>Share groups (KIP-932): their members, the partitions of each member, and the start offsets.</summary>
 internal sealed class ShareGroups : IGroupKind
 {
-    private readonly ShareWork _work = new();
+    private readonly ShareWork _stateCalls = new();
     private readonly ShareGroupReplay _replay;
     private readonly ShareHeartbeats _heartbeats;
     private readonly ShareOffsets _offsets;
 
     public ShareGroups(ShareMembershipSettings settings, GroupTable groups)
     {
-        _replay = new ShareGroupReplay(groups, _work);
-        _heartbeats = new ShareHeartbeats(settings, groups, _work);
-        _offsets = new ShareOffsets(groups, _work);
+        _replay = new ShareGroupReplay(groups, _stateCalls);
+        _heartbeats = new ShareHeartbeats(settings, groups, _stateCalls);
+        _offsets = new ShareOffsets(groups, _stateCalls);
     }
 
     public IReadOnlyCollection<short> KeyTypes => _replay.KeyTypes;
@@ -56,5 +56,5 @@ internal sealed class ShareGroups : IGroupKind
 
     public void CompleteStateCall(ShareStateCall call, in Step step) => _offsets.CompleteStateCall(call, step);
 
-    public void Unload(in Step step) => _work.Unload(step);
+    public void Unload(in Step step) => _stateCalls.Unload(step);
 }

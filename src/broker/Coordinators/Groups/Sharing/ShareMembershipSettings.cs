@@ -31,12 +31,12 @@ public sealed record ShareMembershipSettings : EpochGroupSettings
     };
 
     public TimeSpan SessionTimeoutOf(string groupId, MetadataImage cluster) =>
-        SessionTimeout.TimeOf("share.session.timeout.ms", groupId, cluster);
+        SessionTimeout.GetDurationForGroup("share.session.timeout.ms", groupId, cluster);
 
     public TimeSpan HeartbeatIntervalOf(string groupId, MetadataImage cluster) =>
-        HeartbeatInterval.TimeOf("share.heartbeat.interval.ms", groupId, cluster);
+        HeartbeatInterval.GetDurationForGroup("share.heartbeat.interval.ms", groupId, cluster);
 
     public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
-        AssignmentInterval.InForce("group.share.assignment.interval.ms", BrokerId, cluster)
-            .TimeOf("share.assignment.interval.ms", groupId, cluster);
+        AssignmentInterval.WithDynamicDefault("group.share.assignment.interval.ms", BrokerId, cluster)
+            .GetDurationForGroup("share.assignment.interval.ms", groupId, cluster);
 }

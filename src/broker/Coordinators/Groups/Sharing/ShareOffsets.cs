@@ -83,7 +83,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         group.Initializing = PartitionSet.Of(offsets.Select(offset => offset.Partition));
         step.Effects.Append(ShareGroupRecords.OfStates(group, cluster));
         var call = new ShareStateCall(group.Id, ShareStateAction.Reset, group.Epoch, offsets);
-        work.Begin(call, envelope.ReplyTo, CreateResponse, step);
+        work.StartCallForClient(call, envelope.ReplyTo, CreateResponse, step);
 
         AlterShareGroupOffsetsResponse CreateResponse(ErrorCode? error)
         {
@@ -112,7 +112,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         var partitions = group.Initialized.Union(group.Initializing)
             .Where(partition => topicIds.Contains(partition.Topic));
         var call = group.DeleteStates(partitions, step);
-        work.Begin(call, envelope.ReplyTo, CreateResponse, step);
+        work.StartCallForClient(call, envelope.ReplyTo, CreateResponse, step);
 
         DeleteShareGroupOffsetsResponse CreateResponse(ErrorCode? error)
         {

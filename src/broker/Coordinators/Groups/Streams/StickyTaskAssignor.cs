@@ -122,7 +122,7 @@ internal static class StickyTaskAssignor
         // MinBy picks the first of equally loaded places, so list the places that have the task's state first.
         unassigned.ForEach(task => TryAssign(task, formerOwners[task].Concat(places)));
 
-        bool IsBelowQuota(Place place) => (long)place.Count * totalWeight < totalTasks * place.Weight;
+        bool IsBelowQuota(Place place) => (long)place.TaskCount * totalWeight < totalTasks * place.Weight;
 
         static bool TryAssign(TaskId task, IEnumerable<Place> candidates)
         {
@@ -152,9 +152,9 @@ internal static class StickyTaskAssignor
 
         public int Weight => Members.Count;
 
-        public int Count => Active.Count + Standby.Count;
+        public int TaskCount => Active.Count + Standby.Count;
 
-        public double LoadWithOneMore => (Count + 1.0) / Weight;
+        public double LoadWithOneMore => (TaskCount + 1.0) / Weight;
 
         public bool Has(TaskId task) => Active.Contains(task) || Standby.Contains(task);
     }

@@ -84,7 +84,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     /// <summary>
     /// The end of the initial rebalance delay, in which the first members wait for others. Not recorded.
     /// </summary>
-    public DateTimeOffset GathersUntil { get; set; }
+    public DateTimeOffset InitialDelayEnd { get; set; }
 
     /// <summary>
     /// The member that has asked all members to stop. Kept only in memory, and cleared when the group becomes empty.

@@ -71,7 +71,7 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         return new()
         {
             Epoch = topology.Epoch,
-            Subtopologies = [.. topology.Parts.Select(subtopology => new StreamsGroupDescribeResponse.Subtopology
+            Subtopologies = [.. topology.Subtopologies.Select(subtopology => new StreamsGroupDescribeResponse.Subtopology
             {
                 SubtopologyId = subtopology.SubtopologyId,
                 SourceTopics = [.. subtopology.SourceTopics],

@@ -52,18 +52,18 @@ public sealed record StreamsGroupSettings : EpochGroupSettings
     };
 
     public TimeSpan SessionTimeoutOf(string groupId, MetadataImage cluster) =>
-        SessionTimeout.TimeOf("streams.session.timeout.ms", groupId, cluster);
+        SessionTimeout.GetDurationForGroup("streams.session.timeout.ms", groupId, cluster);
 
     public TimeSpan HeartbeatIntervalOf(string groupId, MetadataImage cluster) =>
-        HeartbeatInterval.TimeOf("streams.heartbeat.interval.ms", groupId, cluster);
+        HeartbeatInterval.GetDurationForGroup("streams.heartbeat.interval.ms", groupId, cluster);
 
     public TimeSpan AssignmentIntervalOf(string groupId, MetadataImage cluster) =>
-        AssignmentInterval.InForce("group.streams.assignment.interval.ms", BrokerId, cluster)
-            .TimeOf("streams.assignment.interval.ms", groupId, cluster);
+        AssignmentInterval.WithDynamicDefault("group.streams.assignment.interval.ms", BrokerId, cluster)
+            .GetDurationForGroup("streams.assignment.interval.ms", groupId, cluster);
 
     public TimeSpan InitialDelayOf(string groupId, MetadataImage cluster) =>
-        InitialDelay.TimeOf("streams.initial.rebalance.delay.ms", groupId, cluster);
+        InitialDelay.GetDurationForGroup("streams.initial.rebalance.delay.ms", groupId, cluster);
 
     public int StandbyReplicasOf(string groupId, MetadataImage cluster) =>
-        StandbyReplicas.Of("streams.num.standby.replicas", groupId, cluster);
+        StandbyReplicas.GetForGroup("streams.num.standby.replicas", groupId, cluster);
 }

@@ -161,7 +161,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         groups.Set(group);
         if (group.Members.Count == 0)
         {
-            group.GathersUntil = step.Now + settings.Streams.InitialDelayOf(group.Id, step.Cluster);
+            group.InitialDelayEnd = step.Now + settings.Streams.InitialDelayOf(group.Id, step.Cluster);
         }
 
         if (isNewTopology)
@@ -315,7 +315,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         // The Java client reads AssignmentDelayed as "the group is not ready", so members with tasks must not get it.
         if (member.Tasks.Count == 0 && _targets.GetAssignmentDelay(group, step) > TimeSpan.Zero)
         {
-            var cause = step.Now < group.GathersUntil ? "initial rebalance delay" : "assignment interval";
+            var cause = step.Now < group.InitialDelayEnd ? "initial rebalance delay" : "assignment interval";
             AddStatus(response, StreamsStatus.AssignmentDelayed, $"Tasks are assigned once the {cause} has passed.");
         }
 

@@ -43,9 +43,9 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
             return TimeSpan.Zero;
         }
 
-        if (step.Now < group.GathersUntil)
+        if (step.Now < group.InitialDelayEnd)
         {
-            return group.GathersUntil - step.Now;
+            return group.InitialDelayEnd - step.Now;
         }
 
         return group.Members.Count == 1 ? TimeSpan.Zero : GetRemainingInterval(group, step);

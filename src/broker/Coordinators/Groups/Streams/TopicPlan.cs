@@ -35,7 +35,7 @@ internal sealed class TopicPlan
     {
         _topology = topology;
         _cluster = cluster;
-        var missingSourceTopics = topology.Parts
+        var missingSourceTopics = topology.Subtopologies
             .SelectMany(subtopology => subtopology.SourceTopics)
             .Where(topic => cluster.FindTopic(topic) is null)
             .ToList();
@@ -79,14 +79,14 @@ internal sealed class TopicPlan
 
     /// <summary>All tasks, and whether each is stateful. Empty while <see cref="NotReadyReason"/> is set.</summary>
     public IEnumerable<(TaskId Id, bool IsStateful)> Tasks =>
-        NotReadyReason is null ? _topology.Parts.SelectMany(GetTasks) : [];
+        NotReadyReason is null ? _topology.Subtopologies.SelectMany(GetTasks) : [];
 
     /// <summary>The number of <see cref="Tasks"/>, without listing them.</summary>
     public long TaskCount =>
-        NotReadyReason is not null ? 0 : _topology.Parts.Sum(subtopology => (long)GetTaskCount(subtopology));
+        NotReadyReason is not null ? 0 : _topology.Subtopologies.Sum(subtopology => (long)GetTaskCount(subtopology));
 
     private IEnumerable<StreamsGroupTopologyValue.TopicInfo> InternalTopics =>
-        _topology.Parts.SelectMany(
+        _topology.Subtopologies.SelectMany(
             subtopology => subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics)).DistinctBy(
                 topic => topic.Name);
 
@@ -134,7 +134,7 @@ internal sealed class TopicPlan
     /// <returns>An error message if the fixed counts of a group differ; otherwise null.</returns>
     private string? EnforceCopartitioning()
     {
-        foreach (var subtopology in _topology.Parts)
+        foreach (var subtopology in _topology.Subtopologies)
         {
             foreach (var group in subtopology.CopartitionGroups)
             {
@@ -181,7 +181,7 @@ internal sealed class TopicPlan
     /// <summary>Gives each changelog a partition for each task that writes it.</summary>
     private void SizeChangelogs()
     {
-        foreach (var subtopology in _topology.Parts)
+        foreach (var subtopology in _topology.Subtopologies)
         {
             var taskCount = GetTaskCount(subtopology);
             foreach (var name in subtopology.StateChangelogTopics.Select(topic => topic.Name))

@@ -33,11 +33,11 @@ internal sealed class Topology
 
     public int Epoch => Record.Epoch;
 
-    public IReadOnlyList<Subtopology> Parts => Record.Subtopologies;
+    public IReadOnlyList<Subtopology> Subtopologies => Record.Subtopologies;
 
     /// <summary>The source, repartition and changelog topics, each once.</summary>
     public IEnumerable<string> Topics =>
-        Parts.SelectMany(
+        Subtopologies.SelectMany(
             subtopology => GetInputTopics(subtopology)
                 .Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
 
@@ -72,17 +72,17 @@ internal sealed class Topology
     /// <returns>An error message, or null if the topology is valid.</returns>
     public string? FindProblem()
     {
-        if (Parts.Count > MaxSubtopologies)
+        if (Subtopologies.Count > MaxSubtopologies)
         {
             return $"A topology may have at most {MaxSubtopologies} subtopologies.";
         }
 
-        if (_byId.Count < Parts.Count)
+        if (_byId.Count < Subtopologies.Count)
         {
             return "Two subtopologies have the same id.";
         }
 
-        foreach (var subtopology in Parts)
+        foreach (var subtopology in Subtopologies)
         {
             if (FindProblem(subtopology) is { } problem)
             {
@@ -92,7 +92,7 @@ internal sealed class Topology
 
         // Any positive source count will do: this only checks that a count can be derived for each repartition topic.
         var sizes = SizeRepartitionTopics(_ => 1);
-        foreach (var topic in Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics))
+        foreach (var topic in Subtopologies.SelectMany(subtopology => subtopology.RepartitionSourceTopics))
         {
             if (!sizes.ContainsKey(topic.Name))
             {
@@ -111,13 +111,13 @@ internal sealed class Topology
     public Dictionary<string, int> SizeRepartitionTopics(Func<string, int> partitionsOf)
     {
         var sizes = new Dictionary<string, int>(StringComparer.Ordinal);
-        foreach (var topic in Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics)
+        foreach (var topic in Subtopologies.SelectMany(subtopology => subtopology.RepartitionSourceTopics)
             .Where(topic => topic.Partitions > 0))
         {
             sizes[topic.Name] = topic.Partitions;
         }
 
-        var writersByUnsizedTopic = Parts
+        var writersByUnsizedTopic = Subtopologies
             .SelectMany(writer => writer.RepartitionSinkTopics.Select(topic => (topic, writer)))
             .GroupBy(pair => pair.topic, pair => pair.writer, StringComparer.Ordinal)
             .Where(writers => !sizes.ContainsKey(writers.Key))

@@ -95,7 +95,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     /// Client settings for librdkafka, on which Confluent's clients for .NET, Python and Go are built. They use PLAIN,
     /// because the broker rejects the SCRAM logins of librdkafka versions before 2.6.1.
     /// </summary>
-    public string NativeProperties(string authority) => $"""
+    public string LibrdkafkaProperties(string authority) => $"""
         bootstrap.servers={BootstrapServers}
         security.protocol=SASL_SSL
         ssl.ca.location={authority}

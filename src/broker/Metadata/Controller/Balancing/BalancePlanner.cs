@@ -23,7 +23,7 @@ public static class BalancePlanner
     /// Brokers that differ by at most this fraction of the mean count as even. A smaller difference is not worth moving
     /// data.
     /// </summary>
-    private const double TolerancePart = 0.05;
+    private const double ToleranceFraction = 0.05;
 
     public static ImmutableArray<PartitionMove> Plan(MetadataImage image, BalanceGoal goal)
     {
@@ -36,13 +36,13 @@ public static class BalancePlanner
 
         if (goal.Even && map.Targets.Length > 1)
         {
-            var tolerance = Tolerance(map.Targets.Sum(broker => map.Held[broker]), map.Targets.Length);
+            var tolerance = Tolerance(map.Targets.Sum(broker => map.ReplicaCounts[broker]), map.Targets.Length);
             while (BalanceReplicas(map, tolerance))
             {
                 // Repeat: the last moves may have made space for replicas that could not move before.
             }
 
-            var leaderTolerance = Tolerance(map.Targets.Sum(broker => map.Preferred[broker]), map.Targets.Length);
+            var leaderTolerance = Tolerance(map.Targets.Sum(broker => map.PreferredLeaderCounts[broker]), map.Targets.Length);
             while (BalancePreferredLeaders(map, leaderTolerance))
             {
                 // Repeat until no preferred leader changes.
@@ -53,7 +53,7 @@ public static class BalancePlanner
     }
 
     /// <summary>By how many replicas or leaders the fullest broker may exceed the emptiest.</summary>
-    public static int Tolerance(int total, int brokers) => Math.Max(1, (int)(total * TolerancePart / brokers));
+    public static int Tolerance(int total, int brokers) => Math.Max(1, (int)(total * ToleranceFraction / brokers));
 
     /// <summary>
     /// Moves all of the partition's replicas off leaving brokers. If there are too few other brokers it moves none: a
@@ -63,7 +63,7 @@ public static class BalancePlanner
     {
         var staying = partition.Replicas.Where(broker => !map.IsLeaving[broker]).ToList();
         var leavingCount = partition.Replicas.Length - staying.Count;
-        if (map.Targets.Count(broker => !partition.Has(broker)) < leavingCount)
+        if (map.Targets.Count(broker => !partition.HasReplicaOn(broker)) < leavingCount)
         {
             return;
         }
@@ -76,7 +76,7 @@ public static class BalancePlanner
             {
                 var target = PickTarget(map, staying, rackCount);
                 staying.Add(target);
-                map.Replace(partition, position, target);
+                map.ReplaceReplica(partition, position, target);
             }
         }
 
@@ -87,8 +87,8 @@ public static class BalancePlanner
             var retainedCount = staying.Count - leavingCount;
             var candidates = staying.Take(retainedCount > 0 ? retainedCount : leavingCount);
             // The first replica's leader count already includes this partition, so subtract it for a fair comparison.
-            var next = candidates.MinBy(broker => map.Preferred[broker] - (broker == partition.Replicas[0] ? 1 : 0));
-            map.Prefer(partition, Array.IndexOf(partition.Replicas, next));
+            var next = candidates.MinBy(broker => map.PreferredLeaderCounts[broker] - (broker == partition.Replicas[0] ? 1 : 0));
+            map.MakePreferredLeader(partition, Array.IndexOf(partition.Replicas, next));
         }
     }
 
@@ -108,7 +108,7 @@ public static class BalancePlanner
 
             var isNewRack = needsRack && !map.IsOnRackOf(replicas, broker);
             var improvesRackSpread = isNewRack && !bestIsNewRack;
-            var isEmptier = best >= 0 && isNewRack == bestIsNewRack && map.Held[broker] < map.Held[best];
+            var isEmptier = best >= 0 && isNewRack == bestIsNewRack && map.ReplicaCounts[broker] < map.ReplicaCounts[best];
             if (best < 0 || improvesRackSpread || isEmptier)
             {
                 best = broker;
@@ -132,7 +132,7 @@ public static class BalancePlanner
         var moved = false;
         while (remainingTargets.Count > 0)
         {
-            var target = remainingTargets.MinBy(broker => map.Held[broker]);
+            var target = remainingTargets.MinBy(broker => map.ReplicaCounts[broker]);
             var source = PickSource(map, target, tolerance, searchPositions, partitionsByBroker);
             if (source < 0)
             {
@@ -158,8 +158,8 @@ public static class BalancePlanner
         var best = -1;
         foreach (var broker in map.Targets)
         {
-            if (map.Held[broker] - map.Held[target] > tolerance
-                && (best < 0 || map.Held[broker] > map.Held[best])
+            if (map.ReplicaCounts[broker] - map.ReplicaCounts[target] > tolerance
+                && (best < 0 || map.ReplicaCounts[broker] > map.ReplicaCounts[best])
                 && searchPositions.GetValueOrDefault((broker, target)) < partitionsByBroker[broker].Count)
             {
                 best = broker;
@@ -180,9 +180,9 @@ public static class BalancePlanner
         {
             var partition = sourcePartitions[next];
             var position = Array.IndexOf(partition.Replicas, source);
-            if (position >= 0 && !partition.Has(target) && KeepsRackSpread(map, partition.Replicas, position, target))
+            if (position >= 0 && !partition.HasReplicaOn(target) && KeepsRackSpread(map, partition.Replicas, position, target))
             {
-                map.Replace(partition, position, target);
+                map.ReplaceReplica(partition, position, target);
                 searchPositions[(source, target)] = next + 1;
                 return true;
             }
@@ -202,7 +202,7 @@ public static class BalancePlanner
 
     private static List<ReplicaMap.Place>[] ListPartitionsByTarget(ReplicaMap map)
     {
-        var lists = new List<ReplicaMap.Place>[map.Brokers];
+        var lists = new List<ReplicaMap.Place>[map.BrokerCount];
         foreach (var broker in map.Targets)
         {
             lists[broker] = [];
@@ -233,10 +233,10 @@ public static class BalancePlanner
                 continue;
             }
 
-            var next = partition.Replicas.Where(broker => map.IsTarget[broker]).MinBy(broker => map.Preferred[broker]);
-            if (map.Preferred[leader] - map.Preferred[next] > tolerance)
+            var next = partition.Replicas.Where(broker => map.IsTarget[broker]).MinBy(broker => map.PreferredLeaderCounts[broker]);
+            if (map.PreferredLeaderCounts[leader] - map.PreferredLeaderCounts[next] > tolerance)
             {
-                map.Prefer(partition, Array.IndexOf(partition.Replicas, next));
+                map.MakePreferredLeader(partition, Array.IndexOf(partition.Replicas, next));
                 moved = true;
             }
         }

@@ -23,17 +23,17 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     private static readonly TimeSpan PlanPause = TimeSpan.FromSeconds(10);
 
     /// <summary>The maximum number of partition changes in one call of <see cref="Reconcile"/>.</summary>
-    private const int MaxReordered = 500;
+    private const int MaxChangesPerCall = 500;
 
     private readonly BrokerUptimes _uptimes = new();
     private readonly BalancerMoves _ownMoves = new();
-    private readonly Dictionary<int, string> _reported = [];
-    private readonly Queue<PartitionMove> _planned = new();
-    private string _membership = "";
-    private string _situation = "";
-    private string _waitsFor = "";
-    private TimeSpan _nextPlan;
-    private string? _balancedMembership;
+    private readonly Dictionary<int, string> _reportedStateByBroker = [];
+    private readonly Queue<PartitionMove> _plannedMoves = new();
+    private string _membershipKey = "";
+    private string _planInputsKey = "";
+    private string _reportedUnsettledBrokers = "";
+    private TimeSpan _nextPlanAt;
+    private string? _lastBalancedMembershipKey;
 
     /// <summary>The changes that are due now, as the records of one decision.</summary>
     /// <param name="image">The controller's latest image, including the changes of earlier calls.</param>
@@ -42,7 +42,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var now = clock();
         _uptimes.TrackPresence(image, now);
         var progress = DecommissionProgress.Of(image);
-        var changes = context.Changes(image, mayLead: _ => true);
+        var changes = context.CreatePartitionChanges(image, mayLead: _ => true);
         var (records, notes) = _ownMoves.ReconcileMoves(image, changes, now);
         foreach (var note in notes.Concat(ReportProgress(progress)))
         {
@@ -52,7 +52,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var leaving = progress.Select(broker => broker.BrokerId).ToImmutableSortedSet();
         if (records.Count == 0 && !leaving.IsEmpty)
         {
-            records = LeaderDrain.MoveLeadersAway(image, context, leaving, MaxReordered);
+            records = LeaderDrain.MoveLeadersAway(image, context, leaving, MaxChangesPerCall);
         }
 
         return records.Count == 0
@@ -70,25 +70,25 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var settled = _uptimes.GetBrokersPresentSince(now - BalancerSettings.Settle(image));
         var staying = image.Brokers.Keys.Where(id => !leaving.Contains(id)).ToList();
         // This key changes whenever a broker joins, leaves, restarts, settles or is cordoned.
-        _membership = string.Join(' ',
+        _membershipKey = string.Join(' ',
             staying.Select(
                 id => $"{id}@{settled.GetValueOrDefault(id, -1)}{(image.Brokers[id].IsCordoned ? " cordoned" : "")}"));
         var isEnabled = BalancerSettings.IsEnabled(image);
         if (!isEnabled)
         {
-            _balancedMembership = null;
+            _lastBalancedMembershipKey = null;
         }
 
-        var isDue = isEnabled && _balancedMembership != _membership;
+        var isDue = isEnabled && _lastBalancedMembershipKey != _membershipKey;
         ImmutableSortedSet<int> unsettled = [.. staying.Where(id => !settled.ContainsKey(id))];
         ReportWaiting(isDue ? string.Join(',', unsettled) : "");
         var goal = new BalanceGoal(leaving, isDue && unsettled.IsEmpty) { Resting = unsettled, IsHeld = _ownMoves.IsHeld };
-        var planInputsKey = $"{_membership} without {string.Join(' ', leaving)}, {goal.Even}";
-        if (_situation != planInputsKey)
+        var planInputsKey = $"{_membershipKey} without {string.Join(' ', leaving)}, {goal.Even}";
+        if (_planInputsKey != planInputsKey)
         {
-            _situation = planInputsKey;
-            _nextPlan = now;
-            _planned.Clear();
+            _planInputsKey = planInputsKey;
+            _nextPlanAt = now;
+            _plannedMoves.Clear();
         }
 
         return goal;
@@ -106,16 +106,16 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             return [];
         }
 
-        if (_planned.Count == 0 && now >= _nextPlan)
+        if (_plannedMoves.Count == 0 && now >= _nextPlanAt)
         {
             PlanMoves(image, goal, now);
         }
 
         var records = new List<IMessage>();
-        var freeSlots = _planned.Count == 0
+        var freeSlots = _plannedMoves.Count == 0
             ? 0
             : BalancerSettings.PartitionsInFlight(image) - CountRunningReassignments(image);
-        while (freeSlots > 0 && records.Count < MaxReordered && _planned.TryDequeue(out var move))
+        while (freeSlots > 0 && records.Count < MaxChangesPerCall && _plannedMoves.TryDequeue(out var move))
         {
             if (TryStartMove(image, changes, goal, move) is { } record)
             {
@@ -135,15 +135,15 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var plan = BalancePlanner.Plan(image, goal);
         foreach (var move in plan)
         {
-            _planned.Enqueue(move);
+            _plannedMoves.Enqueue(move);
         }
 
         if (plan.IsEmpty)
         {
-            _nextPlan = now + PlanPause;
+            _nextPlanAt = now + PlanPause;
             if (goal.Even)
             {
-                _balancedMembership = _membership;
+                _lastBalancedMembershipKey = _membershipKey;
             }
         }
     }
@@ -206,20 +206,20 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
 
     private void ReportWaiting(string brokers)
     {
-        if (_waitsFor != brokers && brokers.Length > 0)
+        if (_reportedUnsettledBrokers != brokers && brokers.Length > 0)
         {
             log($"Evening out waits until the brokers {brokers} have been there for a while");
         }
 
-        _waitsFor = brokers;
+        _reportedUnsettledBrokers = brokers;
     }
 
     /// <summary>Reports each decommissioned broker's state once, and again when it changes.</summary>
     private IEnumerable<string> ReportProgress(ImmutableArray<DecommissionProgress> progress)
     {
-        foreach (var id in _reported.Keys.Where(id => progress.All(broker => broker.BrokerId != id)).ToList())
+        foreach (var id in _reportedStateByBroker.Keys.Where(id => progress.All(broker => broker.BrokerId != id)).ToList())
         {
-            _reported.Remove(id);
+            _reportedStateByBroker.Remove(id);
             yield return $"Broker {id} is not to be emptied any more";
         }
 
@@ -235,9 +235,9 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
                         $"Broker {broker.BrokerId} cannot be emptied of its last {broker.Replicas} replicas: {string.Join("; ", broker.Reasons)}"),
                 _ => ("leaving", $"Broker {broker.BrokerId} is to be emptied, of {broker.Replicas} replicas"),
             };
-            if (_reported.GetValueOrDefault(broker.BrokerId) != state)
+            if (_reportedStateByBroker.GetValueOrDefault(broker.BrokerId) != state)
             {
-                _reported[broker.BrokerId] = state;
+                _reportedStateByBroker[broker.BrokerId] = state;
                 yield return sentence;
             }
         }

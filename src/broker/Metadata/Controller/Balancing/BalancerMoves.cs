@@ -9,13 +9,13 @@ namespace Milena.Metadata.Controller.Balancing;
 /// </summary>
 /// <remarks>
 /// If an operator cancels or redirects a move, it is forgotten and its partition is left alone for
-/// <see cref="Respect"/>. A move is cancelled here if its new broker is unregistered, decommissioned, or absent for
+/// <see cref="HoldDuration"/>. A move is cancelled here if its new broker is unregistered, decommissioned, or absent for
 /// <see cref="Timeout"/>. The next controller treats these moves as an operator's.
 /// </remarks>
 internal sealed class BalancerMoves
 {
     /// <summary>How long a partition is left alone after an operator changed its move.</summary>
-    public static readonly TimeSpan Respect = TimeSpan.FromMinutes(15);
+    public static readonly TimeSpan HoldDuration = TimeSpan.FromMinutes(15);
 
     /// <summary>How long a move waits for an absent broker. Longer than a restart takes.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
@@ -63,10 +63,10 @@ internal sealed class BalancerMoves
             else if (!IsActive(partition, tracked))
             {
                 _moves.Remove(key);
-                _heldUntil[key] = now + Respect;
+                _heldUntil[key] = now + HoldDuration;
                 notes.Add(
                     $"{tracked.Move.Topic}-{tracked.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
-                        + $"it stays so for {Respect.TotalMinutes} minutes");
+                        + $"it stays so for {HoldDuration.TotalMinutes} minutes");
             }
             else if (ShouldCancelMove(image, key, tracked, now)
                 && Reassignment.Cancel(partition) is { } reverted

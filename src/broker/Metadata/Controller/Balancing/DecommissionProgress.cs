@@ -88,7 +88,7 @@ public sealed record DecommissionProgress(
         if (Waiting > 0)
         {
             yield return $"{Waiting} partitions wait until the controller moves them: {AtOnce} at a time, "
-                + $"and not for {BalancerMoves.Respect.TotalMinutes} minutes after somebody called their move off";
+                + $"and not for {BalancerMoves.HoldDuration.TotalMinutes} minutes after somebody called their move off";
         }
 
         if (Homeless > 0)

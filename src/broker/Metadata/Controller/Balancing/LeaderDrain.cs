@@ -17,7 +17,7 @@ internal static class LeaderDrain
     public static List<IMessage> MoveLeadersAway(
         MetadataImage image, ControllerContext context, ImmutableSortedSet<int> leaving, int max)
     {
-        var changes = context.Changes(image, id => !leaving.Contains(id));
+        var changes = context.CreatePartitionChanges(image, id => !leaving.Contains(id));
         var records = new List<IMessage>();
         foreach (var topic in image.TopicsById.Values)
         {

@@ -17,12 +17,12 @@ namespace Milena.Metadata.Controller.Balancing;
 public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
 {
     /// <summary>The maximum number of leader changes in one call of <see cref="Reconcile"/>.</summary>
-    private const int MaxReturned = 500;
+    private const int MaxChangesPerCall = 500;
 
     /// <summary>A broker that leaves again within this time counts as flapping.</summary>
-    private static readonly TimeSpan ShortStay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan FlappingThreshold = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<int, Stay> _stays = [];
+    private readonly Dictionary<int, Stay> _presenceByBroker = [];
     private bool _hasChecked;
 
     /// <summary>The leader changes that are due, as the records of one decision.</summary>
@@ -37,17 +37,17 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
             return [];
         }
 
-        var due = _stays.Values.Where(
-            stay => stay is { IsHere: true, IsSettled: false } && now - stay.Since >= stay.Wait)
+        var due = _presenceByBroker.Values.Where(
+            stay => stay is { IsPresent: true, IsSettled: false } && now - stay.Since >= stay.Wait)
             .ToDictionary(stay => stay.BrokerId);
         if (due.Count == 0)
         {
             return [];
         }
 
-        var records = FindLeaderChanges(image, context.Changes(image, mayLead: _ => true), due);
-        var allChangesFit = records.Count <= MaxReturned;
-        foreach (var stay in _stays.Values)
+        var records = FindLeaderChanges(image, context.CreatePartitionChanges(image, mayLead: _ => true), due);
+        var allChangesFit = records.Count <= MaxChangesPerCall;
+        foreach (var stay in _presenceByBroker.Values)
         {
             var hasTimedOut = now - stay.Since >= maxWait;
             var isRestored = allChangesFit && due.ContainsKey(stay.BrokerId);
@@ -57,7 +57,7 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
             }
         }
 
-        return [.. records.Take(MaxReturned)];
+        return [.. records.Take(MaxChangesPerCall)];
     }
 
     /// <summary>
@@ -94,33 +94,33 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
 
     private void TrackPresence(MetadataImage image, TimeSpan now, TimeSpan wait, TimeSpan maxWait)
     {
-        foreach (var stay in _stays.Values.Where(stay => stay.IsHere && !IsHere(image, stay)))
+        foreach (var stay in _presenceByBroker.Values.Where(stay => stay.IsPresent && !IsStillPresent(image, stay)))
         {
-            stay.IsHere = false;
-            stay.WasShort = stay.IsSeenToCome && now - stay.Since < ShortStay;
+            stay.IsPresent = false;
+            stay.WasFlapping = stay.WasArrivalObserved && now - stay.Since < FlappingThreshold;
         }
 
         foreach (var broker in image.Brokers.Values.Where(BrokerUptimes.IsPresent))
         {
-            var earlier = _stays.GetValueOrDefault(broker.Id);
-            if (earlier is not { IsHere: true })
+            var earlier = _presenceByBroker.GetValueOrDefault(broker.Id);
+            if (earlier is not { IsPresent: true })
             {
-                var delay = earlier is { WasShort: true } ? Shorter(earlier.Wait * 2, maxWait) : wait;
-                _stays[broker.Id] = new Stay(broker.Id, broker.Epoch, now, delay) { IsSeenToCome = _hasChecked };
+                var delay = earlier is { WasFlapping: true } ? Min(earlier.Wait * 2, maxWait) : wait;
+                _presenceByBroker[broker.Id] = new Stay(broker.Id, broker.Epoch, now, delay) { WasArrivalObserved = _hasChecked };
             }
         }
 
-        foreach (var id in _stays.Keys.Where(id => !image.Brokers.ContainsKey(id)).ToList())
+        foreach (var id in _presenceByBroker.Keys.Where(id => !image.Brokers.ContainsKey(id)).ToList())
         {
-            _stays.Remove(id);
+            _presenceByBroker.Remove(id);
         }
 
         _hasChecked = true;
     }
 
-    private static TimeSpan Shorter(TimeSpan first, TimeSpan second) => first < second ? first : second;
+    private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
 
-    private static bool IsHere(MetadataImage image, Stay stay) =>
+    private static bool IsStillPresent(MetadataImage image, Stay stay) =>
         image.Brokers.TryGetValue(stay.BrokerId, out var broker)
         && broker.Epoch == stay.Epoch
         && BrokerUptimes.IsPresent(broker);
@@ -137,14 +137,14 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
         /// <summary>How long the broker waits before it takes its leaderships back.</summary>
         public TimeSpan Wait { get; } = wait;
 
-        public bool IsHere { get; set; } = true;
+        public bool IsPresent { get; set; } = true;
 
         /// <summary>
         /// False if the broker was present before this controller started, so that the length of its stay is unknown.
         /// </summary>
-        public required bool IsSeenToCome { get; init; }
+        public required bool WasArrivalObserved { get; init; }
 
-        public bool WasShort { get; set; }
+        public bool WasFlapping { get; set; }
 
         /// <summary>
         /// The broker has taken back the leaderships that it could, or is left to the periodic rebalance.

@@ -30,14 +30,14 @@ internal sealed class ReplicaMap
         IsLeaving = [.. _ids.Select(id => goal.Leaving.Contains(id) || (goal.Even && !image.Brokers.ContainsKey(id)))];
         Targets = [.. Enumerable.Range(0, _ids.Length).Where(broker => AcceptsReplicas(image, goal, _ids[broker]))];
         IsTarget = [.. Enumerable.Range(0, _ids.Length).Select(Targets.Contains)];
-        Held = new int[_ids.Length];
-        Preferred = new int[_ids.Length];
+        ReplicaCounts = new int[_ids.Length];
+        PreferredLeaderCounts = new int[_ids.Length];
         Partitions = LoadMovablePartitions(image, goal);
     }
 
     private const int NoRack = -1;
 
-    public int Brokers => _ids.Length;
+    public int BrokerCount => _ids.Length;
 
     /// <summary>
     /// Whether each broker must be emptied. When evening out, this includes unregistered brokers, which are not just
@@ -51,10 +51,10 @@ internal sealed class ReplicaMap
     public ImmutableArray<bool> IsTarget { get; }
 
     /// <summary>How many replicas each broker holds.</summary>
-    public int[] Held { get; }
+    public int[] ReplicaCounts { get; }
 
     /// <summary>For each broker, the number of partitions that have it as their preferred leader.</summary>
-    public int[] Preferred { get; }
+    public int[] PreferredLeaderCounts { get; }
 
     /// <summary>
     /// The partitions that may move, interleaved so that each part of the list holds every topic in proportion to its
@@ -67,13 +67,13 @@ internal sealed class ReplicaMap
     {
         public int[] Replicas { get; } = replicas;
 
-        public ulong Order { get; } = ComputeSortKey(topic, index);
+        public ulong SortKey { get; } = ComputeSortKey(topic, index);
 
-        public bool Has(int broker) => Array.IndexOf(Replicas, broker) >= 0;
+        public bool HasReplicaOn(int broker) => Array.IndexOf(Replicas, broker) >= 0;
 
-        public ImmutableArray<int> Before => topic.Partitions[index].Replicas;
+        public ImmutableArray<int> OriginalReplicas => topic.Partitions[index].Replicas;
 
-        public PartitionMove To(ImmutableArray<int> target) => new(topic.Id, topic.Name, index, Before, target);
+        public PartitionMove CreateMove(ImmutableArray<int> target) => new(topic.Id, topic.Name, index, OriginalReplicas, target);
 
         public (string, int) Name => (topic.Name, index);
 
@@ -121,29 +121,29 @@ internal sealed class ReplicaMap
     }
 
     /// <summary>Moves the replica at a position of the replica list to another broker.</summary>
-    public void Replace(Place partition, int position, int broker)
+    public void ReplaceReplica(Place partition, int position, int broker)
     {
         var before = partition.Replicas[position];
         partition.Replicas[position] = broker;
-        Held[before]--;
-        Held[broker]++;
+        ReplicaCounts[before]--;
+        ReplicaCounts[broker]++;
         if (position == 0)
         {
-            Preferred[before]--;
-            Preferred[broker]++;
+            PreferredLeaderCounts[before]--;
+            PreferredLeaderCounts[broker]++;
         }
     }
 
     /// <summary>Makes the replica at a position the preferred leader.</summary>
-    public void Prefer(Place partition, int position)
+    public void MakePreferredLeader(Place partition, int position)
     {
         var replicas = partition.Replicas;
         var before = replicas[0];
         var next = replicas[position];
         Array.Copy(replicas, 0, replicas, 1, position);
         replicas[0] = next;
-        Preferred[before]--;
-        Preferred[next]++;
+        PreferredLeaderCounts[before]--;
+        PreferredLeaderCounts[next]++;
     }
 
     /// <summary>
@@ -153,7 +153,7 @@ internal sealed class ReplicaMap
     public ImmutableArray<PartitionMove> ListMoves()
     {
         var changed = Partitions
-            .Select(place => place.To([.. place.Replicas.Select(broker => _ids[broker])]))
+            .Select(place => place.CreateMove([.. place.Replicas.Select(broker => _ids[broker])]))
             .Where(move => !move.To.AsSpan().SequenceEqual(move.From.AsSpan()));
         return [.. changed.OrderBy(RankByUrgency)];
     }
@@ -193,10 +193,10 @@ internal sealed class ReplicaMap
                 for (var at = 0; at < replicas.Length; at++)
                 {
                     replicas[at] = _ids.BinarySearch(target[at]);
-                    Held[replicas[at]]++;
+                    ReplicaCounts[replicas[at]]++;
                 }
 
-                Preferred[replicas[0]]++;
+                PreferredLeaderCounts[replicas[0]]++;
                 // A partition without a leader cannot move: new replicas copy from the leader.
                 if (!Reassignment.IsInProgress(partition)
                     && partition.Leader != PartitionRegistration.NoLeader
@@ -209,7 +209,7 @@ internal sealed class ReplicaMap
 
         places.Sort(
             (left, right) =>
-                left.Order == right.Order ? left.Name.CompareTo(right.Name) : left.Order.CompareTo(right.Order));
+                left.SortKey == right.SortKey ? left.Name.CompareTo(right.Name) : left.SortKey.CompareTo(right.SortKey));
         return places;
     }
 }

@@ -48,7 +48,7 @@ public sealed class ControllerGateway : ReceiveActor
             return;
         }
 
-        if (_controller.DecideHere(request) is not { } decision)
+        if (_controller.TrySendToLocalController(request) is not { } decision)
         {
             Sender.Tell(
                 CreateRejection(

@@ -32,8 +32,8 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
     /// <summary>A larger request does not fit an Akka remoting frame; the client must split it.</summary>
     public const int MaxBodyBytes = 3 << 20;
 
-    private const int MaxWaiting = 10_000;
-    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(1);
+    private const int MaxPendingRequests = 10_000;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<long, Waiting> _waiting = [];
     private readonly MetadataStore _metadata;
@@ -50,7 +50,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         Receive<ControllerResponse>(OnResponse);
         Receive<ControllerAt>(at => OnControllerAt(at.Address));
         Receive<ForgetLate>(_ => ExpireOverdueRequests());
-        Timers!.StartPeriodicTimer("late", new ForgetLate(), MaxDuration / 4);
+        Timers!.StartPeriodicTimer("late", new ForgetLate(), RequestTimeout / 4);
     }
 
     public ITimerScheduler? Timers { get; set; }
@@ -66,7 +66,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
     private void OnAsk(Ask ask)
     {
-        if (_gateway is null || _waiting.Count >= MaxWaiting)
+        if (_gateway is null || _waiting.Count >= MaxPendingRequests)
         {
             ask.Reply.SetException(new NotControllerException(
                 _gateway is null ? "No controller is known." : "Too many requests wait for the controller."));
@@ -147,7 +147,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
     private void ExpireOverdueRequests()
     {
-        foreach (var (id, waiting) in _waiting.Where(pair => _time.GetElapsedTime(pair.Value.AskedAt) > MaxDuration)
+        foreach (var (id, waiting) in _waiting.Where(pair => _time.GetElapsedTime(pair.Value.AskedAt) > RequestTimeout)
             .ToList())
         {
             _waiting.Remove(id);

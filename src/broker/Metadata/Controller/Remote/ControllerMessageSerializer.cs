@@ -13,15 +13,15 @@ namespace Milena.Metadata.Controller.Remote;
 /// </remarks>
 public sealed class ControllerMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    private const string Query = "cq";
-    private const string Response = "ca";
+    private const string RequestManifest = "cq";
+    private const string ResponseManifest = "ca";
 
     public override int Identifier => 53_001;
 
     public override string Manifest(object o) => o switch
     {
-        ControllerRequest => Query,
-        ControllerResponse => Response,
+        ControllerRequest => RequestManifest,
+        ControllerResponse => ResponseManifest,
         _ => throw new ArgumentException($"{o.GetType()} is no message of the controller."),
     };
 
@@ -56,9 +56,9 @@ public sealed class ControllerMessageSerializer(ExtendedActorSystem system) : Se
         var reader = new ProtocolReader(bytes);
         object message = manifest switch
         {
-            Query => new ControllerRequest(
+            RequestManifest => new ControllerRequest(
                 reader.ReadInt64(), reader.ReadInt16(), reader.ReadInt16(), reader.ReadBytes(compact: false)),
-            Response => new ControllerResponse(
+            ResponseManifest => new ControllerResponse(
                 reader.ReadInt64(),
                 (ControllerOutcome)reader.ReadInt8(),
                 reader.ReadInt64(),

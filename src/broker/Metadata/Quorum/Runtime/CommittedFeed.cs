@@ -30,8 +30,8 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     private readonly Lock _lock = new();
     private readonly LinkedList<Event> _events = [];
     private readonly SemaphoreSlim _workAvailable = new(0);
-    private long _applied;
-    private long _replacedBelow;
+    private long _deliveredEndOffset;
+    private long _queuedSnapshotEndOffset;
     private long _bytesSinceSnapshot;
     private Task _running = Task.CompletedTask;
 
@@ -39,7 +39,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
         _running = SupervisedLoop.Ends(StopAfterFailure)
             .StartThread("milena.metadata", RunDeliveryLoop, CancellationToken.None);
 
-    public void Decided(long highWatermark) => EnqueueEvent(new Event.Decided(highWatermark));
+    public void EnqueueHighWatermark(long highWatermark) => EnqueueEvent(new Event.Decided(highWatermark));
 
     /// <summary>Bytes of delivered records that no snapshot of this replica contains.</summary>
     public long BytesSinceSnapshot => Interlocked.Read(ref _bytesSinceSnapshot);
@@ -47,14 +47,14 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     /// <summary>
     /// A snapshot replaces the log below its end. Call this before those records are deleted from the log.
     /// </summary>
-    public void Replaced(Snapshot snapshot)
+    public void EnqueueSnapshot(Snapshot snapshot)
     {
         EnqueueEvent(new Event.Replaced(snapshot));
-        Volatile.Write(ref _replacedBelow, snapshot.Id.EndOffset);
+        Volatile.Write(ref _queuedSnapshotEndOffset, snapshot.Id.EndOffset);
     }
 
     public void SnapshotWritten(long endOffset) =>
-        Interlocked.Exchange(ref _bytesSinceSnapshot, log.BytesBetween(endOffset, Volatile.Read(ref _applied)));
+        Interlocked.Exchange(ref _bytesSinceSnapshot, log.BytesBetween(endOffset, Volatile.Read(ref _deliveredEndOffset)));
 
     public void BecameLeader(int epoch) => EnqueueEvent(new Event.BecameLeader(epoch));
 
@@ -134,29 +134,29 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     private void DeliverCommitted(Snapshot snapshot)
     {
         listener.Committed(snapshot.Records, snapshot.Id.EndOffset - 1, snapshot.Id.Epoch, isSnapshot: true);
-        Volatile.Write(ref _applied, snapshot.Id.EndOffset);
+        Volatile.Write(ref _deliveredEndOffset, snapshot.Id.EndOffset);
         Interlocked.Exchange(ref _bytesSinceSnapshot, 0);
     }
 
     private void DeliverCommitted(long highWatermark)
     {
         // Stop if a queued snapshot covers the rest, because the log may no longer have those records.
-        while (_applied < highWatermark && _applied >= Volatile.Read(ref _replacedBelow))
+        while (_deliveredEndOffset < highWatermark && _deliveredEndOffset >= Volatile.Read(ref _queuedSnapshotEndOffset))
         {
             byte[] read;
             try
             {
-                read = log.Read(_applied, highWatermark, ChunkBytes);
+                read = log.Read(_deliveredEndOffset, highWatermark, ChunkBytes);
             }
             catch (Exception e)
                 when (e is InvalidDataException or MetadataDamagedException
-                    && _applied < Volatile.Read(ref _replacedBelow))
+                    && _deliveredEndOffset < Volatile.Read(ref _queuedSnapshotEndOffset))
             {
                 return;
             }
 
             var chunk = read.AsSpan();
-            if (chunk.IsEmpty && _applied < Volatile.Read(ref _replacedBelow))
+            if (chunk.IsEmpty && _deliveredEndOffset < Volatile.Read(ref _queuedSnapshotEndOffset))
             {
                 return;
             }
@@ -164,7 +164,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
             if (chunk.IsEmpty)
             {
                 throw new InvalidDataException(
-                    $"The metadata log lacks the decided records from offset {_applied} to {highWatermark}.");
+                    $"The metadata log lacks the decided records from offset {_deliveredEndOffset} to {highWatermark}.");
             }
 
             while (RecordBatchHeader.TryRead(chunk, out var header) == ErrorCode.None)
@@ -174,7 +174,7 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
                     header.LastOffset,
                     header.LeaderEpoch,
                     isSnapshot: false);
-                Volatile.Write(ref _applied, header.NextOffset);
+                Volatile.Write(ref _deliveredEndOffset, header.NextOffset);
                 Interlocked.Add(ref _bytesSinceSnapshot, header.SizeInBytes);
                 chunk = chunk[header.SizeInBytes..];
             }

@@ -22,9 +22,9 @@ internal sealed class QuorumDisk(
 
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _workAvailable = new(0);
-    private (long Version, ElectionState State)? _election;
-    private (int Generation, long EndOffset)? _flush;
-    private (int Generation, long EndOffset)? _flushing;
+    private (long Version, ElectionState State)? _pendingElection;
+    private (int Generation, long EndOffset)? _pendingFlush;
+    private (int Generation, long EndOffset)? _activeFlush;
     private LogExtent? _extent;
     private volatile bool _stopping;
     private Task _running = Task.CompletedTask;
@@ -36,7 +36,7 @@ internal sealed class QuorumDisk(
     {
         lock (_lock)
         {
-            _election = (version, state);
+            _pendingElection = (version, state);
         }
 
         _workAvailable.Release();
@@ -48,12 +48,12 @@ internal sealed class QuorumDisk(
     {
         lock (_lock)
         {
-            if (_flush == (generation, endOffset) || (_flush is null && _flushing == (generation, endOffset)))
+            if (_pendingFlush == (generation, endOffset) || (_pendingFlush is null && _activeFlush == (generation, endOffset)))
             {
                 return;
             }
 
-            _flush = (generation, endOffset);
+            _pendingFlush = (generation, endOffset);
             _extent = extent;
         }
 
@@ -86,10 +86,10 @@ internal sealed class QuorumDisk(
                     return;
                 }
 
-                election = _election;
-                _election = null;
-                _flushing = _flush;
-                _flush = null;
+                election = _pendingElection;
+                _pendingElection = null;
+                _activeFlush = _pendingFlush;
+                _pendingFlush = null;
                 extent = _extent;
             }
 
@@ -122,13 +122,13 @@ internal sealed class QuorumDisk(
             electionWritten(state.Version);
         }
 
-        if (_flushing is { } target)
+        if (_activeFlush is { } target)
         {
             RetryDuringShortage(log.Flush);
             RetryDuringShortage(() => log.WriteExtent(extent!));
             lock (_lock)
             {
-                _flushing = null;
+                _activeFlush = null;
             }
 
             flushed(target.Generation, target.EndOffset);

@@ -51,9 +51,9 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private CommittedFeed? _feed;
     private QuorumRole _loggedRole = QuorumRole.Unattached;
     private int _loggedEpoch = -1;
-    private long _lastRequest;
-    private SnapshotPart? _part;
-    private Snapshot? _frozen;
+    private long _lastRequestId;
+    private SnapshotPart? _incomingSnapshot;
+    private Snapshot? _frozenSnapshot;
     private Task _freezing = Task.CompletedTask;
     private IReadOnlyList<ReplicaKey> _reportedReplaced = [];
     private Exception? _failure;
@@ -182,7 +182,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         _feed = new CommittedFeed(_log, listener, StopAfterFailure);
         if (_log.TakeRestored() is { } restored)
         {
-            _feed.Replaced(restored);
+            _feed.EnqueueSnapshot(restored);
         }
 
         _feed.Start();
@@ -248,7 +248,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             }
         }
 
-        while (TryDropOldest())
+        while (TryDropOldestSnapshot())
         {
             _log.SyncDropped();
         }
@@ -278,7 +278,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 return QuorumDescription.Of(Status, describe);
             }
 
-            var id = ++_lastRequest;
+            var id = ++_lastRequestId;
             _requests.Add(id, reply);
             DriveMachine(machine => machine.Receive(id, request, NowMs));
         }
@@ -352,7 +352,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         _log.Dispose();
     }
 
-    private bool TryDropOldest()
+    private bool TryDropOldestSnapshot()
     {
         lock (_lock)
         {
@@ -388,7 +388,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         await _transport.DisposeAsync();
         await _disk.StopAsync();
         await _freezing;
-        _part?.Dispose();
+        _incomingSnapshot?.Dispose();
         if (_feed is { } feed)
         {
             await feed.StopAsync();
@@ -501,24 +501,24 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             case QuorumOutput.BeginSnapshot begin:
                 QuorumEvents.FetchingSnapshot(
                     _environment.Logger, _configuration.Self.Key, begin.Snapshot.FileName, _machine.Epoch);
-                _part = _log.BeginSnapshot(begin.Snapshot);
+                _incomingSnapshot = _log.BeginSnapshot(begin.Snapshot);
                 break;
             case QuorumOutput.AppendSnapshotPiece append:
-                _part!.Append(append.Piece.Span);
+                _incomingSnapshot!.Append(append.Piece.Span);
                 break;
             case QuorumOutput.DropSnapshot:
-                _part!.Dispose();
-                _part = null;
+                _incomingSnapshot!.Dispose();
+                _incomingSnapshot = null;
                 break;
             case QuorumOutput.FreezeSnapshot:
-                var part = _part!;
-                _part = null;
+                var part = _incomingSnapshot!;
+                _incomingSnapshot = null;
                 _freezing = OwnThreads.Run(() => FreezeFetchedSnapshot(part));
                 break;
             case QuorumOutput.ReplaceLog replace:
                 QuorumEvents.GoesOnFromSnapshot(
                     _environment.Logger, _configuration.Self.Key, replace.Snapshot.FileName, _machine.Epoch);
-                _feed!.Replaced(_frozen!);
+                _feed!.EnqueueSnapshot(_frozenSnapshot!);
                 _log.ResetTo(replace.Snapshot);
                 break;
             case QuorumOutput.WriteElectionState write:
@@ -530,7 +530,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                     CommitTimes.Add(_environment.Clock.GetElapsedTime(_uncommitted.Dequeue().At));
                 }
 
-                _feed!.Decided(moved.Offset);
+                _feed!.EnqueueHighWatermark(moved.Offset);
                 break;
             case QuorumOutput.BecameLeader became:
                 _feed!.BecameLeader(became.Epoch);
@@ -563,9 +563,9 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 part.Freeze();
                 lock (_lock)
                 {
-                    _frozen = snapshot;
+                    _frozenSnapshot = snapshot;
                     DriveMachine(machine => machine.SnapshotFrozen(snapshot.Id, voters, NowMs));
-                    _frozen = null;
+                    _frozenSnapshot = null;
                 }
             }
             catch (Exception e)

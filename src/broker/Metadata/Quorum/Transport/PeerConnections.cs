@@ -21,8 +21,8 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
 
     private readonly ConcurrentBag<Stream> _idle = [];
     private readonly Lock _lock = new();
-    private TimeSpan _pause = MinBackoff;
-    private long _notBefore;
+    private TimeSpan _reconnectBackoff = MinBackoff;
+    private long _nextConnectTimestamp;
     private int _correlation;
     private volatile bool _disposed;
 
@@ -81,7 +81,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
     {
         lock (_lock)
         {
-            if (time.GetTimestamp() < _notBefore)
+            if (time.GetTimestamp() < _nextConnectTimestamp)
             {
                 return null;
             }
@@ -94,7 +94,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             var stream = await secure(new NetworkStream(socket, ownsSocket: true), isServer: false, host, cancel);
             lock (_lock)
             {
-                _pause = MinBackoff;
+                _reconnectBackoff = MinBackoff;
             }
 
             return stream;
@@ -104,8 +104,8 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             socket.Dispose();
             lock (_lock)
             {
-                _notBefore = time.GetTimestamp() + (long)(_pause.TotalSeconds * time.TimestampFrequency);
-                _pause = TimeSpan.FromTicks(Math.Min(_pause.Ticks * 2, MaxBackoff.Ticks));
+                _nextConnectTimestamp = time.GetTimestamp() + (long)(_reconnectBackoff.TotalSeconds * time.TimestampFrequency);
+                _reconnectBackoff = TimeSpan.FromTicks(Math.Min(_reconnectBackoff.Ticks * 2, MaxBackoff.Ticks));
             }
 
             throw;

@@ -38,8 +38,8 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<(string Host, int Port), PeerConnections> _peers = new();
-    private readonly ConcurrentDictionary<long, Task> _served = new();
-    private long _accepted;
+    private readonly ConcurrentDictionary<long, Task> _connectionTasks = new();
+    private long _nextConnectionId;
     private Task _accepting = Task.CompletedTask;
 
     private TcpQuorumTransport(ListeningSockets listener, StreamFactory secure, TimeProvider time, ILogger logger)
@@ -100,7 +100,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
 
         await _accepting;
         _listener.Dispose();
-        await Task.WhenAll(_served.Values);
+        await Task.WhenAll(_connectionTasks.Values);
         _stopping.Dispose();
     }
 
@@ -121,16 +121,16 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
                 continue;
             }
 
-            if (_served.Count >= MaxConnections)
+            if (_connectionTasks.Count >= MaxConnections)
             {
                 socket.Dispose();
                 continue;
             }
 
-            var id = _accepted++;
+            var id = _nextConnectionId++;
             var served = ServeConnectionAsync(socket, handler);
-            _served[id] = served;
-            _ = served.ContinueWith(_ => _served.TryRemove(id, out var _), TaskScheduler.Default);
+            _connectionTasks[id] = served;
+            _ = served.ContinueWith(_ => _connectionTasks.TryRemove(id, out var _), TaskScheduler.Default);
         }
     }
 
