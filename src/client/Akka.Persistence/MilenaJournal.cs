@@ -13,7 +13,7 @@ namespace Milena.Akka.Persistence;
 /// </remarks>
 public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 {
-    private readonly Store _store = Store.OfPlugin(Context.System, config);
+    private readonly Store _store = Store.GetForPlugin(Context.System, config);
 
     /// <summary>
     /// The persistent actor whose request is being handled. Akka does not pass the actor to the plug-in's methods, and

@@ -47,7 +47,7 @@ public static class MilenaPersistence
             .AddHocon($"akka.persistence.snapshot-store.plugin = \"{SnapshotStoreId}\"", HoconAddMode.Prepend)
             .AddHocon(Configuration, HoconAddMode.Append)
             // Create the store now, so that invalid options fail at startup instead of at the first recovery.
-            .StartActors((system, _) => { Store.Of(system, PersistenceSection.Default); });
+            .StartActors((system, _) => { Store.GetOrCreate(system, PersistenceSection.Default); });
     }
 
     /// <summary>The queries over the events of the journal <see cref="JournalId"/>.</summary>

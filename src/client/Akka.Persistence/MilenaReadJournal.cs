@@ -45,7 +45,7 @@ public sealed class MilenaReadJournal :
         }
 
         var journal = system.Settings.Config.GetConfig(journalId);
-        _store = Store.OfPlugin(system, journal);
+        _store = Store.GetForPlugin(system, journal);
         _adapters = AkkaPersistence.Instance.Apply(system).AdaptersFor(journalId);
     }
 

@@ -9,7 +9,7 @@ namespace Milena.Akka.Persistence;
 /// <summary>The snapshot store plug-in. Akka creates it from the configuration.</summary>
 public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
 {
-    private readonly Store _store = Store.OfPlugin(Context.System, config);
+    private readonly Store _store = Store.GetForPlugin(Context.System, config);
 
     /// <summary>
     /// The saves that have failed. Akka deletes the snapshot after a failed save. This store skips that deletion,

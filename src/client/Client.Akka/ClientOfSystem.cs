@@ -93,10 +93,10 @@ public static class ClientOfSystem
                 var addresses = section.ReadKafkaSetting("bootstrap.servers")
                     ?? throw new ConfigurationException(
                         $"The setting {HoconSection.Client}.kafka-clients.bootstrap.servers is missing.");
-                var options = section.Apply(KafkaSettings.OfClient, new ClientOptions()) with
+                var options = section.Apply(KafkaSettings.ClientSetters, new ClientOptions()) with
                 {
                     Security = section.ReadSecurityOptions(),
-                    Producer = section.Apply(KafkaSettings.OfProducer, new ProducerOptions()),
+                    Producer = section.Apply(KafkaSettings.ProducerSetters, new ProducerOptions()),
                 };
                 return new ClientSetup(addresses, options);
             });

@@ -48,7 +48,7 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
         return HoconSection.Read(system, HoconSection.Consumer, path, section => defaults with
         {
             Group = section.ReadKafkaSetting("group.id"),
-            Options = section.Apply(KafkaSettings.OfConsumer, defaults.Options),
+            Options = section.Apply(KafkaSettings.ConsumerSetters, defaults.Options),
             StopTimeout = section.ReadDuration("stop-timeout", defaults.StopTimeout),
             RevokeTimeout = section.ReadDuration("wait-close-partition", defaults.RevokeTimeout),
         });

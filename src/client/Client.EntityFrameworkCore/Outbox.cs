@@ -36,7 +36,7 @@ public static class Outbox
         leases.HasKey(lease => lease.Id);
         leases.Property(lease => lease.Owner);
         leases.Property(lease => lease.Turn);
-        leases.HasData(new OutboxLease { Id = RelayLease.Row });
+        leases.HasData(new OutboxLease { Id = RelayLease.RowId });
         return model;
     }
 

@@ -10,11 +10,11 @@ namespace Milena.Client.EntityFrameworkCore;
 /// </remarks>
 internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 {
-    public const int Row = 1;
+    public const int RowId = 1;
 
     private const long NoTurn = -1;
 
-    private readonly Guid _self = Guid.NewGuid();
+    private readonly Guid _ownerId = Guid.NewGuid();
     private (long Turn, long Since)? _observedTurn;
     private bool _isHeld;
 
@@ -33,9 +33,9 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
         // released.
         _isHeld = true;
         var updatedRows = await leases.Where(
-            lease => lease.Owner == null || lease.Owner == _self || lease.Turn == expiredTurn)
+            lease => lease.Owner == null || lease.Owner == _ownerId || lease.Turn == expiredTurn)
             .ExecuteUpdateAsync(
-                set => set.SetProperty(lease => lease.Owner, _self)
+                set => set.SetProperty(lease => lease.Owner, _ownerId)
                     .SetProperty(lease => lease.Turn, lease => lease.Turn + 1),
                 cancellation)
             .ConfigureAwait(false);
@@ -58,7 +58,7 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 
         // The seeded lease row is missing, for example because a test or script emptied the table. Recreate it. If two
         // relays do so at once, one of them fails and retries.
-        leases.Add(new OutboxLease { Id = Row, Owner = _self, Turn = Random.Shared.NextInt64(long.MaxValue / 2) });
+        leases.Add(new OutboxLease { Id = RowId, Owner = _ownerId, Turn = Random.Shared.NextInt64(long.MaxValue / 2) });
         await database.SaveChangesAsync(cancellation).ConfigureAwait(false);
         _isHeld = true;
         return true;
@@ -69,7 +69,7 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
     {
         if (_isHeld)
         {
-            await database.Table<OutboxLease>().Where(lease => lease.Owner == _self)
+            await database.Table<OutboxLease>().Where(lease => lease.Owner == _ownerId)
                 .ExecuteUpdateAsync(set => set.SetProperty(lease => lease.Owner, (Guid?)null)).ConfigureAwait(false);
             _isHeld = false;
         }

@@ -26,27 +26,27 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
     private readonly Lock _lock = new();
     private readonly Dictionary<TopicPartition, Lane> _lanes = [];
-    private readonly SortedSet<Sequence> _ready =
-        new(Comparer<Sequence>.Create(static (left, right) => left.Next.CompareTo(right.Next)));
+    private readonly SortedSet<Sequence> _readySequences =
+        new(Comparer<Sequence>.Create(static (left, right) => left.HeadQueuePosition.CompareTo(right.HeadQueuePosition)));
     private readonly LinkedList<TaskCompletionSource> _idleWorkers = [];
-    private readonly bool _isByKey = options.Workers > 1 && !options.KeepPartitionOrder;
+    private readonly bool _isOrderedByKey = options.Workers > 1 && !options.KeepPartitionOrder;
     private readonly long _maxPerPartition = Math.Max(MaxPerPartition, 2L * options.Workers * batchSize);
     private readonly TimeSpan _batchWait = batchSize > 1 ? options.BatchWait : TimeSpan.Zero;
     private Consumer<byte[], byte[]>? _consumer;
-    private long _lastTurn;
-    private long _readyRecords;
+    private long _lastQueuePosition;
+    private long _readyRecordCount;
     private bool _isReaderIdle;
     private bool _isStopped;
 
     /// <summary>A record that has failed and holds up later ones; null if there is none.</summary>
-    public PendingRecord? Stuck
+    public PendingRecord? FirstFailedRecord
     {
         get
         {
             lock (_lock)
             {
                 return _lanes.Values.SelectMany(lane => lane.Entries)
-                    .FirstOrDefault(entry => entry.Record.Attempts > 0)?.Record;
+                    .FirstOrDefault(entry => entry.Record.FailedAttempts > 0)?.Record;
             }
         }
     }
@@ -63,7 +63,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
     }
 
-    private bool HasCapacity => _readyRecords < (long)options.Workers * batchSize;
+    private bool HasCapacity => _readyRecordCount < (long)options.Workers * batchSize;
 
     /// <param name="consumer">The consumer that has read the records. Its partitions are paused and resumed.</param>
     public void Add(Consumer<byte[], byte[]> consumer, IEnumerable<PendingRecord> records)
@@ -75,10 +75,10 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             foreach (var record in records)
             {
                 var lane = GetOrCreateLane(record.Partition);
-                var sequence = GetOrCreateSequence(lane, record.Read.Key);
-                _lastTurn++;
-                var entry = new Entry(record, sequence, _lastTurn) { Since = now };
-                entry.Place = lane.Entries.AddLast(entry);
+                var sequence = GetOrCreateSequence(lane, record.Consumed.Key);
+                _lastQueuePosition++;
+                var entry = new Entry(record, sequence, _lastQueuePosition) { WaitStartedAt = now };
+                entry.LaneNode = lane.Entries.AddLast(entry);
                 lane.Bytes += record.Bytes;
                 sequence.Entries.Enqueue(entry);
                 if (sequence.Entries.Count == 1)
@@ -87,7 +87,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 }
                 else if (sequence is { IsReady: true, HasFailed: false })
                 {
-                    _readyRecords++;
+                    _readyRecordCount++;
                 }
 
                 PauseOrResumePartition(lane);
@@ -99,7 +99,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
     /// <summary>
     /// Waits for records to work on, which are in the order of reading. Each result must be given to
-    /// <see cref="GiveBack"/>.
+    /// <see cref="ReleaseBatch"/>.
     /// </summary>
     /// <returns>Null after <see cref="Stop"/>.</returns>
     public async ValueTask<IReadOnlyList<Entry>?> TakeAsync()
@@ -136,7 +136,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     /// <summary>
     /// Removes the finished records. Unfinished ones are retried after their <see cref="PendingRecord.Wait"/>.
     /// </summary>
-    public void GiveBack(IReadOnlyList<Entry> taken)
+    public void ReleaseBatch(IReadOnlyList<Entry> taken)
     {
         lock (_lock)
         {
@@ -148,21 +148,21 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 {
                     // A batch is finished as a whole, so this entry is the first of its sequence.
                     sequence.Entries.Dequeue();
-                    lane.Entries.Remove(entry.Place!);
+                    lane.Entries.Remove(entry.LaneNode!);
                     lane.Bytes -= entry.Record.Bytes;
-                    lane.LastFinished = Math.Max(lane.LastFinished, entry.Number);
+                    lane.LastFinished = Math.Max(lane.LastFinished, entry.ReadOrder);
                     PauseOrResumePartition(lane);
                 }
-                else if (entry.Record.Attempts > 0)
+                else if (entry.Record.FailedAttempts > 0)
                 {
-                    entry.Since = time.GetTimestamp();
-                    entry.Turn = ++_lastTurn;
+                    entry.WaitStartedAt = time.GetTimestamp();
+                    entry.QueuePosition = ++_lastQueuePosition;
                 }
 
-                sequence.Taken--;
-                if (sequence.Taken == 0)
+                sequence.TakenCount--;
+                if (sequence.TakenCount == 0)
                 {
-                    lane.Active--;
+                    lane.ActiveSequenceCount--;
                     Schedule(sequence);
                     Drain(lane);
                 }
@@ -199,7 +199,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
             // The oldest record need not have the lowest offset: offsets begin again after a topic was replaced or
             // truncated.
-            var lowest = lane.Entries.MinBy(entry => entry.Record.Read.Offset)?.Record.Read;
+            var lowest = lane.Entries.MinBy(entry => entry.Record.Consumed.Offset)?.Record.Consumed;
             if (lowest is null || lowest.Offset >= read.Offset)
             {
                 return read;
@@ -253,7 +253,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     private Sequence GetOrCreateSequence(Lane lane, byte[]? key)
     {
         // To keep the order of a whole partition, all its records share the sequence with the empty key.
-        var sequenceKey = _isByKey ? key : [];
+        var sequenceKey = _isOrderedByKey ? key : [];
         if (sequenceKey is null)
         {
             return new Sequence(lane, key: null);
@@ -314,7 +314,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     private TimeSpan GetRemainingWait(Entry entry)
     {
         var wait = entry.Record.Wait;
-        return wait > TimeSpan.Zero ? wait - time.GetElapsedTime(entry.Since) : TimeSpan.Zero;
+        return wait > TimeSpan.Zero ? wait - time.GetElapsedTime(entry.WaitStartedAt) : TimeSpan.Zero;
     }
 
     private void SetReady(Sequence sequence, bool isReady)
@@ -327,15 +327,15 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         var recordCount = sequence.HasFailed ? 0 : sequence.Entries.Count;
         if (isReady)
         {
-            _ready.Add(sequence);
-            _readyRecords += recordCount;
-            sequence.Lane.Active++;
+            _readySequences.Add(sequence);
+            _readyRecordCount += recordCount;
+            sequence.Lane.ActiveSequenceCount++;
         }
         else
         {
-            _ready.Remove(sequence);
-            _readyRecords -= recordCount;
-            sequence.Lane.Active--;
+            _readySequences.Remove(sequence);
+            _readyRecordCount -= recordCount;
+            sequence.Lane.ActiveSequenceCount--;
         }
 
         sequence.IsReady = isReady;
@@ -353,14 +353,14 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             return;
         }
 
-        foreach (var sequence in lane.Entries.Select(entry => entry.Sequence).Where(sequence => sequence.Taken == 0))
+        foreach (var sequence in lane.Entries.Select(entry => entry.Sequence).Where(sequence => sequence.TakenCount == 0))
         {
             sequence.Timer?.Dispose();
             var first = sequence.Entries.Peek();
             SetReady(sequence, lane.CanStart(first) && !sequence.HasFailed && GetRemainingWait(first) <= TimeSpan.Zero);
         }
 
-        if (lane.Active == 0)
+        if (lane.ActiveSequenceCount == 0)
         {
             lane.IsAbandoned = true;
             lane.Drained.TrySetResult();
@@ -370,42 +370,42 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     /// <returns>Zero if a worker may take records now, and infinite if none is ready.</returns>
     private TimeSpan GetTimeUntilNextBatch()
     {
-        if (_ready.Min?.Entries.Peek() is not { } oldest)
+        if (_readySequences.Min?.Entries.Peek() is not { } oldest)
         {
             return Timeout.InfiniteTimeSpan;
         }
 
         // Do not wait for a full batch if the partition is paused or being revoked: no more of its records will arrive.
         var expectsNoMoreRecords = oldest.Sequence.Lane is { IsPaused: true } or { Drained: not null };
-        if (_readyRecords >= batchSize || oldest.Record.IsAlone || expectsNoMoreRecords)
+        if (_readyRecordCount >= batchSize || oldest.Record.RequiresOwnBatch || expectsNoMoreRecords)
         {
             return TimeSpan.Zero;
         }
 
-        var remaining = _batchWait - time.GetElapsedTime(oldest.Since);
+        var remaining = _batchWait - time.GetElapsedTime(oldest.WaitStartedAt);
         return remaining > TimeSpan.Zero ? remaining + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero;
     }
 
     private List<Entry> TakeBatch()
     {
         List<Entry> taken = [];
-        while (_ready.Min is { } sequence && FitsInBatch(sequence.Entries.Peek()))
+        while (_readySequences.Min is { } sequence && FitsInBatch(sequence.Entries.Peek()))
         {
             SetReady(sequence, isReady: false);
-            sequence.Lane.Active++;
+            sequence.Lane.ActiveSequenceCount++;
             foreach (var entry in sequence.Entries)
             {
-                if (sequence.Taken > 0 && !CanTake(entry, sequence.Lane))
+                if (sequence.TakenCount > 0 && !CanTake(entry, sequence.Lane))
                 {
                     break;
                 }
 
                 taken.Add(entry);
-                sequence.Taken++;
+                sequence.TakenCount++;
             }
         }
 
-        taken.Sort(static (left, right) => left.Number.CompareTo(right.Number));
+        taken.Sort(static (left, right) => left.ReadOrder.CompareTo(right.ReadOrder));
         WakeWorkerAndReader();
         return taken;
 
@@ -419,7 +419,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 return true;
             }
 
-            return taken.Count < batchSize && !entry.Record.IsAlone && !taken[0].Record.IsAlone;
+            return taken.Count < batchSize && !entry.Record.RequiresOwnBatch && !taken[0].Record.RequiresOwnBatch;
         }
     }
 
@@ -429,7 +429,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     /// </summary>
     private void WakeWorkerAndReader()
     {
-        if (_ready.Count > 0)
+        if (_readySequences.Count > 0)
         {
             WakeWorker();
         }
@@ -478,15 +478,15 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public Sequence Sequence => sequence;
 
-        public long Number { get; } = number;
+        public long ReadOrder { get; } = number;
 
-        /// <summary>The position in the workers' queue. Starts as <see cref="Number"/>; a failure raises it.</summary>
-        public long Turn { get; set; } = number;
+        /// <summary>The position in the workers' queue. Starts as <see cref="ReadOrder"/>; a failure raises it.</summary>
+        public long QueuePosition { get; set; } = number;
 
         /// <summary>The timestamp from which <see cref="PendingRecord.Wait"/> counts.</summary>
-        public long Since { get; set; }
+        public long WaitStartedAt { get; set; }
 
-        public LinkedListNode<Entry>? Place { get; set; }
+        public LinkedListNode<Entry>? LaneNode { get; set; }
     }
 
     /// <summary>The unfinished records of one key, or of one partition.</summary>
@@ -499,12 +499,12 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public Queue<Entry> Entries { get; } = [];
 
-        public long Next => Entries.Peek().Turn;
+        public long HeadQueuePosition => Entries.Peek().QueuePosition;
 
-        public bool HasFailed => Entries.Peek().Record.Attempts > 0;
+        public bool HasFailed => Entries.Peek().Record.FailedAttempts > 0;
 
         /// <summary>The number of entries at the head of the queue that a worker is processing.</summary>
-        public int Taken { get; set; }
+        public int TakenCount { get; set; }
 
         public bool IsReady { get; set; }
 
@@ -518,14 +518,14 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
 
         public LinkedList<Entry> Entries { get; } = [];
 
-        public Dictionary<byte[], Sequence> Sequences { get; } = new(SameBytes);
+        public Dictionary<byte[], Sequence> Sequences { get; } = new(KeyComparer);
 
         public long Bytes { get; set; }
 
         /// <summary>The number of sequences that are ready or being processed.</summary>
-        public int Active { get; set; }
+        public int ActiveSequenceCount { get; set; }
 
-        /// <summary>The highest <see cref="Entry.Number"/> that is finished.</summary>
+        /// <summary>The highest <see cref="Entry.ReadOrder"/> that is finished.</summary>
         public long LastFinished { get; set; }
 
         public bool IsPaused { get; set; }
@@ -538,7 +538,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         /// <summary>Whether no further record may be begun.</summary>
         public bool IsAbandoned { get; set; }
 
-        private static EqualityComparer<byte[]> SameBytes { get; } = EqualityComparer<byte[]>.Create(
+        private static EqualityComparer<byte[]> KeyComparer { get; } = EqualityComparer<byte[]>.Create(
             static (left, right) => left.AsSpan().SequenceEqual(right),
             static key =>
             {
@@ -547,6 +547,6 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 return hash.ToHashCode();
             });
 
-        public bool CanStart(Entry entry) => Drained is null || (!IsAbandoned && entry.Number < LastFinished);
+        public bool CanStart(Entry entry) => Drained is null || (!IsAbandoned && entry.ReadOrder < LastFinished);
     }
 }

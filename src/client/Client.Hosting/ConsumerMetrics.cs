@@ -9,7 +9,7 @@ internal static class ConsumerMetrics
         "messaging.process.duration",
         "s",
         "Calls of handlers with their middleware, for a record or a batch.",
-        advice: ClientTelemetry.Seconds);
+        advice: ClientTelemetry.DurationBuckets);
     private static readonly Counter<long> Outcomes = ClientTelemetry.Meter.CreateCounter<long>(
         "milena.client.processed.messages", "{message}", "Attempts to process a record, by what became of the record.");
     private static readonly UpDownCounter<long> Busy = ClientTelemetry.Meter.CreateUpDownCounter<long>(

@@ -13,7 +13,7 @@ namespace Milena.Client.Hosting;
 internal sealed partial class FailedRecords(
     MilenaClient client, string group, HostedConsumerOptions options, TimeProvider time, ILogger logger)
 {
-    private const int MaxDoublings = 20;
+    private const int MaxBackoffDoublings = 20;
     private const string RetryPrefix = "retry.";
     private const string Tombstone = "tombstone";
     private static readonly string[] RetryHeaders =
@@ -22,7 +22,7 @@ internal sealed partial class FailedRecords(
             RetryPrefix + "error", RetryPrefix + "timestamp", RetryPrefix + Tombstone,
         ];
 
-    private readonly Dictionary<string, int> _retryTopics = options.RetryTopics.Index()
+    private readonly Dictionary<string, int> _retryTopicIndexByName = options.RetryTopics.Index()
         .ToDictionary(entry => entry.Item.Name, entry => entry.Index);
 
     /// <summary>
@@ -32,7 +32,7 @@ internal sealed partial class FailedRecords(
     /// <returns>Null if the record is in a retry topic and belongs to another group, which handles it.</returns>
     public PendingRecord? Receive(ConsumedRecord<byte[], byte[]> read)
     {
-        if (!_retryTopics.TryGetValue(read.Topic, out var index))
+        if (!_retryTopicIndexByName.TryGetValue(read.Topic, out var index))
         {
             return new PendingRecord(read);
         }
@@ -48,7 +48,7 @@ internal sealed partial class FailedRecords(
         var age = TimeSpan.FromTicks(Math.Max(0, (time.GetUtcNow() - read.Timestamp).Ticks));
         var retry = options.RetryTopics[index];
         var wait = retry.ScheduleTopic is null ? retry.Delay - age : TimeSpan.Zero;
-        return new PendingRecord(read) { Original = original, Retries = index + 1, Wait = wait };
+        return new PendingRecord(read) { Original = original, RetryTopicCount = index + 1, Wait = wait };
     }
 
     /// <summary>Finishes the record by writing it to another topic, or sets the wait before its next attempt.</summary>
@@ -59,22 +59,22 @@ internal sealed partial class FailedRecords(
     {
         // Running out of memory is not caused by the record, so it never moves the record to another topic.
         var isFault = !Causes.IsOutOfMemory(error);
-        record.Attempts++;
+        record.FailedAttempts++;
         if (isFault)
         {
             record.Faults++;
         }
 
-        record.IsAlone = true;
+        record.RequiresOwnBatch = true;
         var original = record.Original;
-        var attempts = record.Retries + record.Attempts;
-        var isRetry = !isPermanent && record.Retries < options.RetryTopics.Count;
+        var attempts = record.RetryTopicCount + record.FailedAttempts;
+        var isRetry = !isPermanent && record.RetryTopicCount < options.RetryTopics.Count;
         string? topic = null;
         if (isRetry)
         {
-            topic = options.RetryTopics[record.Retries].Name;
+            topic = options.RetryTopics[record.RetryTopicCount].Name;
         }
-        else if (isPermanent || record.Retries > 0 || record.Faults >= options.MaxAttempts)
+        else if (isPermanent || record.RetryTopicCount > 0 || record.Faults >= options.MaxAttempts)
         {
             topic = options.DeadLetterTopic;
         }
@@ -94,7 +94,7 @@ internal sealed partial class FailedRecords(
             return;
         }
 
-        var wait = options.RetryBackoff * Math.Pow(2, Math.Min(record.Attempts - 1, MaxDoublings));
+        var wait = options.RetryBackoff * Math.Pow(2, Math.Min(record.FailedAttempts - 1, MaxBackoffDoublings));
         record.Wait = wait < options.RetryBackoffMax ? wait : options.RetryBackoffMax;
         Failed(logger, original.TopicPartition, original.Offset, attempts, record.Wait, error);
         ConsumerMetrics.CountOutcome(group, original.Topic, "repeated");
@@ -146,7 +146,7 @@ internal sealed partial class FailedRecords(
                 headers.Add(CreateHeader("timestamp", record.Timestamp.ToString("O", CultureInfo.InvariantCulture)));
             }
 
-            if (isRetry && options.RetryTopics[_retryTopics[topic]] is { ScheduleTopic: not null } retry)
+            if (isRetry && options.RetryTopics[_retryTopicIndexByName[topic]] is { ScheduleTopic: not null } retry)
             {
                 await ScheduleRetryAsync(record, retry, headers, stopping).ConfigureAwait(false);
             }

@@ -36,7 +36,7 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
     /// Names a handler that has worked for longer than <see cref="ConsumerOptions.MaxPollInterval"/>; null if there is
     /// none.
     /// </summary>
-    public string? Slowest
+    public string? SlowHandlerDescription
     {
         get
         {
@@ -121,7 +121,7 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
 
     private void WarnIfSlow()
     {
-        if (Slowest is { } slow)
+        if (SlowHandlerDescription is { } slow)
         {
             Slow(_logger, slow);
         }

@@ -116,7 +116,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         // Cancelled if no broker is reachable during shutdown, so that the final commit and sends do not delay it.
         using var abortOnOutage = new CancellationTokenSource();
         await using var outageCheck = _time.CreateTimer(
-            _ => GiveUpInOutage(abortOnOutage), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _ => CancelIfClusterUnreachable(abortOnOutage), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         // A failed record's offset is committed once the record is in a retry or dead-letter topic. That write must
         // therefore be durable, regardless of the application's acks and transaction settings.
         await using var sender = _client.With(
@@ -188,15 +188,15 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             return "It has not joined its group yet.";
         }
 
-        if (_backlog.Stuck is { } stuck)
+        if (_backlog.FirstFailedRecord is { } stuck)
         {
-            return $"{stuck.Partition}, offset {stuck.Read.Offset}: the record fails, and is repeated.";
+            return $"{stuck.Partition}, offset {stuck.Consumed.Offset}: the record fails, and is repeated.";
         }
 
-        return _handlers?.Slowest ?? _consumer?.StallReason;
+        return _handlers?.SlowHandlerDescription ?? _consumer?.StallReason;
     }
 
-    private void GiveUpInOutage(CancellationTokenSource abortOnOutage)
+    private void CancelIfClusterUnreachable(CancellationTokenSource abortOnOutage)
     {
         if (_client.Outage is not null)
         {

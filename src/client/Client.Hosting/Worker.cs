@@ -43,7 +43,7 @@ internal sealed partial class Worker<TKey, TValue>(
                 finally
                 {
                     ConsumerMetrics.RecordBusy(_group, -1);
-                    backlog.GiveBack(taken);
+                    backlog.ReleaseBatch(taken);
                 }
             }
         }
@@ -66,7 +66,7 @@ internal sealed partial class Worker<TKey, TValue>(
                 var (read, error) = await DeserializeRecordAsync(record, stopping).ConfigureAwait(false);
                 if (error is not null)
                 {
-                    record.IsAlone = true;
+                    record.RequiresOwnBatch = true;
                     unreadable = error;
                 }
 
@@ -75,7 +75,7 @@ internal sealed partial class Worker<TKey, TValue>(
 
             if (unreadable is null)
             {
-                var attempt = records[0].Retries + records[0].Attempts + 1;
+                var attempt = records[0].RetryTopicCount + records[0].FailedAttempts + 1;
                 await InvokeHandlerAsync(batch, attempt, stopping).ConfigureAwait(false);
             }
             else if (records.Count > 1)
@@ -114,7 +114,7 @@ internal sealed partial class Worker<TKey, TValue>(
         catch (Exception e) when (records.Count > 1)
         {
             BatchFailed(logger, _group, records.Count, e);
-            records.ForEach(record => record.IsAlone = true);
+            records.ForEach(record => record.RequiresOwnBatch = true);
         }
         catch (Exception e)
         {
@@ -180,7 +180,7 @@ internal sealed partial class Worker<TKey, TValue>(
         {
             // Skipping the record would lose it: its offset would be committed for the whole group.
             throw new InvalidOperationException(
-                $"The retry topic '{pending.Read.Topic}' holds a record of the topic '{record.Topic}', which this consumer does not read. "
+                $"The retry topic '{pending.Consumed.Topic}' holds a record of the topic '{record.Topic}', which this consumer does not read. "
                     + "Consumers with different topics need retry topics of their own.");
         }
 

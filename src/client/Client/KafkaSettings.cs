@@ -16,7 +16,7 @@ internal static class KafkaSettings
     private const int MaxIdempotentInFlight = 5;
 
     /// <summary>The settings that producers and consumers both have.</summary>
-    public static readonly Dictionary<string, Func<ClientOptions, string, ClientOptions>> OfClient = new()
+    public static readonly Dictionary<string, Func<ClientOptions, string, ClientOptions>> ClientSetters = new()
     {
         ["client.id"] = (options, text) => options with { ClientId = text },
         ["metadata.max.age.ms"] = (options, text) => options with { MetadataMaxAge = ParseDuration(text) },
@@ -27,7 +27,7 @@ internal static class KafkaSettings
         ["allow.auto.create.topics"] = (options, text) => options with { AllowTopicCreation = bool.Parse(text) },
     };
 
-    public static readonly Dictionary<string, Func<ProducerOptions, string, ProducerOptions>> OfProducer = new()
+    public static readonly Dictionary<string, Func<ProducerOptions, string, ProducerOptions>> ProducerSetters = new()
     {
         ["acks"] = ApplyAcks,
         ["enable.idempotence"] = (options, text) => options with { Idempotent = bool.Parse(text) },
@@ -51,7 +51,7 @@ internal static class KafkaSettings
         ["partitioner.ignore.keys"] = ApplyIgnoreKeys,
     };
 
-    public static readonly Dictionary<string, Func<ConsumerOptions, string, ConsumerOptions>> OfConsumer = new()
+    public static readonly Dictionary<string, Func<ConsumerOptions, string, ConsumerOptions>> ConsumerSetters = new()
     {
         // The group id is not part of ConsumerOptions. Callers read this setting themselves.
         ["group.id"] = (options, _) => options,

@@ -359,8 +359,8 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <summary>For mirrors, which send requests of their own.</summary>
     internal ClusterLink Cluster => _cluster;
 
-    /// <inheritdoc cref="Outages.OfAll"/>
-    internal string? Outage => _cluster.Outages.OfAll;
+    /// <inheritdoc cref="Outages.ClusterOutageReason"/>
+    internal string? Outage => _cluster.Outages.ClusterOutageReason;
 
     /// <summary>Returns the default serde, for calls that do not specify one.</summary>
     /// <exception cref="NotSupportedException">The type has no built-in serde, and the options give none.</exception>

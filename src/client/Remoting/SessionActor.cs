@@ -14,7 +14,7 @@ namespace Milena.Remoting;
 internal sealed class SessionActor : ReceiveActor, IWithTimers
 {
     /// <summary>The number of attempts for one candidate address before the next address is tried.</summary>
-    private const int AttemptsPerNode = 4;
+    private const int AttemptsPerAddress = 4;
 
     private readonly RemotingConnection _connection;
     private readonly SessionSettings _settings;
@@ -180,7 +180,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
     private void RequestSession()
     {
         List<Address> remaining = [.. _candidates.Where(candidate => !_failedAddresses.Contains(candidate))];
-        var round = _openAttempts / AttemptsPerNode;
+        var round = _openAttempts / AttemptsPerAddress;
         _openAttempts++;
         var address = remaining[round % remaining.Count];
         var gateway = Context.ActorSelection(new RootActorPath(address) / "user" / SessionSettings.GatewayName);

@@ -221,10 +221,10 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <summary>
     /// Whether all nodes run, and each of them sees all nodes as unfenced and all replicas as in sync.
     /// </summary>
-    internal bool IsWhole => _nodes.TrueForAll(SeesHealthyCluster);
+    internal bool IsHealthy => _nodes.TrueForAll(SeesHealthyCluster);
 
     /// <summary>Whether another node has learnt that this one is fenced.</summary>
-    internal bool IsGivenUp(int id) =>
+    internal bool IsSeenAsFenced(int id) =>
         _nodes.Exists(
             node => node.Id != id
                 && node.Running?.Metadata.Current is { } image

@@ -11,14 +11,14 @@ namespace Milena.Akka.Persistence.Storage;
 /// </summary>
 internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions deletions)
 {
-    private const int MaxHeads = 100_000;
+    private const int MaxCachedHeads = 100_000;
 
     /// <summary>
     /// Atomic writes share an append up to this size, which is well below the limits of client and broker.
     /// </summary>
-    private const int MaxSharedBytes = 256 << 10;
+    private const int MaxBytesPerAppend = 256 << 10;
 
-    private const int MaxSharedRecords = 1000;
+    private const int MaxRecordsPerAppend = 1000;
 
     private readonly KeyQueue _queue = new();
 
@@ -103,7 +103,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
             }
 
             var bytes = records.Sum(record => EstimateRecordSize(record, persistenceId));
-            if (append.Bytes + bytes > MaxSharedBytes || append.Records.Count + records.Count > MaxSharedRecords)
+            if (append.Bytes + bytes > MaxBytesPerAppend || append.Records.Count + records.Count > MaxRecordsPerAppend)
             {
                 await AppendAsync(persistenceId, append, cancellation).ConfigureAwait(false);
                 append = new Append(append.LastSequenceNr);
@@ -196,7 +196,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         if (!_heads.ContainsKey(persistenceId))
         {
             var addedHeads = Interlocked.Increment(ref _addedHeads);
-            if (addedHeads % MaxHeads == 0)
+            if (addedHeads % MaxCachedHeads == 0)
             {
                 _heads.Clear();
             }

@@ -14,7 +14,7 @@ namespace Milena.Akka.Persistence.Storage;
 /// </remarks>
 internal static class FieldComparer
 {
-    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic
+    private const BindingFlags DeclaredInstanceMembers = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic
         | BindingFlags.DeclaredOnly;
 
     private static readonly JsonSerializerOptions Options = new()
@@ -115,11 +115,11 @@ internal static class FieldComparer
     {
         for (var owner = type; owner is not null; owner = owner.BaseType)
         {
-            foreach (var field in owner.GetFields(Declared)
+            foreach (var field in owner.GetFields(DeclaredInstanceMembers)
                 .Where(field => !field.FieldType.IsAssignableTo(typeof(Delegate))))
             {
                 MemberInfo? autoProperty = Array.Find(
-                    owner.GetProperties(Declared), property => field.Name == $"<{property.Name}>k__BackingField");
+                    owner.GetProperties(DeclaredInstanceMembers), property => field.Name == $"<{property.Name}>k__BackingField");
                 var member = autoProperty ?? field;
                 var isIgnored = member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
                     == JsonIgnoreCondition.Always;

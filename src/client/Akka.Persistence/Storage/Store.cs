@@ -43,10 +43,10 @@ internal sealed class Store
 
     public Incarnations Incarnations { get; } = new();
 
-    public static Store OfPlugin(ActorSystem system, Config plugin) =>
-        Of(system, plugin.GetString("settings", PersistenceSection.Default));
+    public static Store GetForPlugin(ActorSystem system, Config plugin) =>
+        GetOrCreate(system, plugin.GetString("settings", PersistenceSection.Default));
 
-    public static Store Of(ActorSystem system, string path) => system.WithExtension<Stores, StoresProvider>().ByPath
+    public static Store GetOrCreate(ActorSystem system, string path) => system.WithExtension<Stores, StoresProvider>().ByPath
         .GetOrAdd(path, static (section, owner) => new Store(owner, section), (ExtendedActorSystem)system);
 
     private sealed class Stores : IExtension

@@ -35,12 +35,12 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly RecordInbox<TKey, TValue>? _sharedInbox;
     private Action<PartitionLease, RecordInbox<TKey, TValue>> _onPartitionOpened = static (_, _) => { };
-    private Action<Exception?> _stop = static _ => { };
+    private Action<Exception?> _stopSource = static _ => { };
     private Decider _decider = Deciders.StoppingDecider;
     private ILoggingAdapter _log = NoLogger.Instance;
     private readonly Lock _startLock = new();
     private Task _readLoop = Task.CompletedTask;
-    private bool _isStopped;
+    private bool _isStopRequested;
     private volatile bool _isEnding;
     private volatile bool _isAbandoned;
 
@@ -89,9 +89,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             _decider = attributes.GetDecider();
             _log = log;
             _onPartitionOpened = opened;
-            _stop = stop;
+            _stopSource = stop;
             _readLoop = SupervisedLoop.Ends(Fail).Start(ReadAsync, _stopping.Token);
-            if (_isStopped)
+            if (_isStopRequested)
             {
                 stop(null);
             }
@@ -111,8 +111,8 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     {
         lock (_startLock)
         {
-            _isStopped = true;
-            _stop(null);
+            _isStopRequested = true;
+            _stopSource(null);
         }
 
         return _ended.Task;
@@ -201,7 +201,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         // Ignore errors during the shutdown, because the source has already ended.
         if (!_stopping.IsCancellationRequested)
         {
-            _stop(error);
+            _stopSource(error);
         }
     }
 

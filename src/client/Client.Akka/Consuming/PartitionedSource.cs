@@ -35,7 +35,7 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
         Attributes attributes)
         : SourceLogic<(TopicPartition Partition, Source<TOut, IConsumerControl> Records)>(shape, session.End)
     {
-        private readonly Queue<(PartitionLease Lease, RecordInbox<TKey, TValue> Inbox)> _opened = [];
+        private readonly Queue<(PartitionLease Lease, RecordInbox<TKey, TValue> Inbox)> _partitionsToEmit = [];
 
         public override void PreStart()
         {
@@ -46,7 +46,7 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
 
         protected override void EmitNext()
         {
-            while (_opened.TryDequeue(out var partition))
+            while (_partitionsToEmit.TryDequeue(out var partition))
             {
                 if (!partition.Lease.IsEnding)
                 {
@@ -58,7 +58,7 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
 
         private void OnOpened((PartitionLease Lease, RecordInbox<TKey, TValue> Inbox) partition)
         {
-            _opened.Enqueue(partition);
+            _partitionsToEmit.Enqueue(partition);
             if (IsAvailable(Out))
             {
                 EmitNext();

@@ -101,7 +101,7 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(
     private sealed class Sending
     {
         private readonly ProducerMessage<TKey, TValue, TPassThrough> _message;
-        private readonly ValueTask<RecordPosition>[] _records;
+        private readonly ValueTask<RecordPosition>[] _sendTasks;
         private readonly RecordPosition[] _positions;
         private int _completedCount;
 
@@ -110,18 +110,18 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(
             Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
         {
             _message = message;
-            _records = new ValueTask<RecordPosition>[message.Records.Count];
+            _sendTasks = new ValueTask<RecordPosition>[message.Records.Count];
             _positions = new RecordPosition[message.Records.Count];
-            for (var i = 0; i < _records.Length; i++)
+            for (var i = 0; i < _sendTasks.Length; i++)
             {
                 try
                 {
-                    _records[i] = send(message.Records[i]);
+                    _sendTasks[i] = send(message.Records[i]);
                 }
                 catch (Exception e)
                 {
                     // The producer itself refused the record. Report the error in order, like a broker's rejection.
-                    _records[i] = ValueTask.FromException<RecordPosition>(e);
+                    _sendTasks[i] = ValueTask.FromException<RecordPosition>(e);
                 }
             }
         }
@@ -137,9 +137,9 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(
         /// </param>
         public bool IsInProgress(Action wake)
         {
-            for (; _completedCount < _records.Length && Error is null; _completedCount++)
+            for (; _completedCount < _sendTasks.Length && Error is null; _completedCount++)
             {
-                var awaiter = _records[_completedCount].ConfigureAwait(false).GetAwaiter();
+                var awaiter = _sendTasks[_completedCount].ConfigureAwait(false).GetAwaiter();
                 if (!awaiter.IsCompleted)
                 {
                     awaiter.UnsafeOnCompleted(wake);

@@ -59,7 +59,7 @@ internal static class AuthorizedOperations
 
     /// <param name="bits">Bit n is set if the operation with the numeric value n is allowed.</param>
     /// <returns>Null if the broker did not report the operations.</returns>
-    public static IReadOnlySet<AclOperation>? Of(int bits)
+    public static IReadOnlySet<AclOperation>? FromBitMask(int bits)
     {
         if (bits == NotRequested)
         {

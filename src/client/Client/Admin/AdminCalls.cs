@@ -30,12 +30,12 @@ internal sealed class AdminCalls(ClusterLink cluster)
     {
         var start = cluster.Options.Time.GetTimestamp();
         var pending = new PendingKeys<TKey, TValue>(action, keys, changes, IsRecentlyChangedTopic);
-        for (var attempt = 1; pending.Open.Count > 0; attempt++)
+        for (var attempt = 1; pending.Remaining.Count > 0; attempt++)
         {
             var remaining = cluster.Options.CallTimeout - cluster.Options.Time.GetElapsedTime(start);
             if (remaining <= TimeSpan.Zero)
             {
-                pending.FailPending(pending.Open);
+                pending.FailPending(pending.Remaining);
                 break;
             }
 
@@ -57,7 +57,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
     /// </summary>
     /// <remarks>The call has a single result, which is recorded under the empty string as its key.</remarks>
     /// <exception cref="ClientException">The cluster refuses, or does not respond in time.</exception>
-    public async Task<T> OnceAsync<T>(
+    public async Task<T> ExecuteSingleAsync<T>(
         string action,
         AdminRoute<string> route,
         Func<AdminRequest<string, T>, Task> send,
@@ -66,13 +66,13 @@ internal sealed class AdminCalls(ClusterLink cluster)
         (await ForEachAsync(action, [""], route, send, cancellation, changes).ConfigureAwait(false))[""];
 
     /// <summary>The brokers that are alive now.</summary>
-    public Task<IReadOnlyList<int>> ListBrokersAsync(CancellationToken cancellation) => OnceAsync<IReadOnlyList<int>>(
+    public Task<IReadOnlyList<int>> ListBrokersAsync(CancellationToken cancellation) => ExecuteSingleAsync<IReadOnlyList<int>>(
         "list the brokers",
         Routes.Any,
         async request =>
         {
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
-            request.Settle(key: "", ErrorCode.None, message: null, [.. cluster.View.Brokers.Keys.Order()]);
+            request.SetResult(key: "", ErrorCode.None, message: null, [.. cluster.View.Brokers.Keys.Order()]);
         },
         cancellation);
 
@@ -102,7 +102,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
 
     /// <summary>The partitions of all topics that this client may see.</summary>
     public Task<IReadOnlyList<TopicPartition>> ListPartitionsAsync(CancellationToken cancellation) =>
-        OnceAsync<IReadOnlyList<TopicPartition>>(
+        ExecuteSingleAsync<IReadOnlyList<TopicPartition>>(
             "list the partitions",
             Routes.Any,
             async request =>
@@ -111,14 +111,14 @@ internal sealed class AdminCalls(ClusterLink cluster)
                 var partitions = topics.Values.SelectMany(
                     topic => topic.Partitions.Select(
                         partition => new TopicPartition(topic.Name!, partition.PartitionIndex)));
-                request.Settle(key: "", ErrorCode.None, message: null, [.. partitions]);
+                request.SetResult(key: "", ErrorCode.None, message: null, [.. partitions]);
             },
             cancellation);
 
     /// <summary>
     /// Makes later calls retry "unknown topic" errors for this topic for a while, because not all brokers know it yet.
     /// </summary>
-    public void TopicChanged(string topic)
+    public void OnTopicChanged(string topic)
     {
         foreach (var (known, changedAt) in _newTopics)
         {
@@ -131,7 +131,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
         _newTopics[topic] = cluster.Options.Time.GetTimestamp();
     }
 
-    /// <summary>Undoes <see cref="TopicChanged"/>: the topic is about to be deleted.</summary>
+    /// <summary>Undoes <see cref="OnTopicChanged"/>: the topic is about to be deleted.</summary>
     public void OnTopicDeleting(string topic) => _newTopics.TryRemove(topic, out _);
 
     private async Task RunAttemptAsync<TKey, TValue>(
@@ -157,7 +157,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
         {
-            pending.Postpone(pending.Open, e.Message, wasSent: false);
+            pending.Postpone(pending.Remaining, e.Message, wasSent: false);
             return;
         }
 

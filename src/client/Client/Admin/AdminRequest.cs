@@ -53,7 +53,7 @@ internal sealed class AdminRequest<TKey, TValue>(
 
     /// <summary>Records the result for one entity.</summary>
     /// <param name="value">Ignored if there is an error.</param>
-    public void Settle(TKey key, ErrorCode code, string? message, TValue value)
+    public void SetResult(TKey key, ErrorCode code, string? message, TValue value)
     {
         if (code == ErrorCode.None)
         {
@@ -67,7 +67,7 @@ internal sealed class AdminRequest<TKey, TValue>(
 
     /// <summary>Applies a top-level error of the response to all requested entities.</summary>
     /// <returns>True if there is no error.</returns>
-    public bool Accepts(ErrorCode code, string? message = null)
+    public bool CheckTopLevelSuccess(ErrorCode code, string? message = null)
     {
         if (code == ErrorCode.None)
         {

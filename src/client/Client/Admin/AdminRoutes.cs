@@ -51,7 +51,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
     public AdminRoute<TKey> Broker<TKey>(Func<TKey, int?> brokerOf)
         where TKey : notnull => async (pending, cancellation) =>
     {
-        var brokers = pending.Open.ToDictionary(key => key, brokerOf);
+        var brokers = pending.Remaining.ToDictionary(key => key, brokerOf);
         if (brokers.Values.Any(IsUnknownBroker))
         {
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
@@ -63,14 +63,14 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             pending.FailPending([key], ErrorCode.BrokerNotAvailable, $"Broker {broker} is not in the cluster now.");
         }
 
-        return GroupByBroker(pending.Open, key => brokers[key] ?? anyBroker);
+        return GroupByBroker(pending.Remaining, key => brokers[key] ?? anyBroker);
     };
 
     /// <summary>The coordinator of a group or a transactional producer.</summary>
     public AdminRoute<TKey> Coordinator<TKey>(CoordinatorKind kind, Func<TKey, string> idOf)
         where TKey : notnull => async (pending, cancellation) =>
     {
-        var keys = pending.Open.ToLookup(idOf);
+        var keys = pending.Remaining.ToLookup(idOf);
         var coordinatorByKey = new Dictionary<TKey, int>();
         foreach (var coordinator in await FindCoordinatorsAsync(kind, [.. keys.Select(key => key.Key)], cancellation)
             .ConfigureAwait(false))
@@ -96,9 +96,9 @@ internal sealed class AdminRoutes(ClusterLink cluster)
         where TKey : notnull => async (pending, cancellation) =>
     {
         var topics = await FindTopicsAsync(
-            [.. pending.Open.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
+            [.. pending.Remaining.Select(key => partitionOf(key).Topic).Distinct()], cancellation).ConfigureAwait(false);
         var leaderByKey = new Dictionary<TKey, int>();
-        foreach (var key in pending.Open)
+        foreach (var key in pending.Remaining)
         {
             var name = partitionOf(key);
             var topic = topics.GetValueOrDefault(name.Topic);
@@ -144,7 +144,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
     private static Task<IEnumerable<BrokerBatch<TKey>>> RouteAllToBroker<TKey>(
         int broker, PendingKeys<TKey> pending, ConnectionUse use)
         where TKey : notnull =>
-            Task.FromResult<IEnumerable<BrokerBatch<TKey>>>([new BrokerBatch<TKey>(broker, pending.Open, use)]);
+            Task.FromResult<IEnumerable<BrokerBatch<TKey>>>([new BrokerBatch<TKey>(broker, pending.Remaining, use)]);
 
     private static IEnumerable<BrokerBatch<TKey>> GroupByBroker<TKey>(
         IEnumerable<TKey> keys, Func<TKey, int> brokerOf) =>

@@ -17,7 +17,7 @@ public static class ClusterAdministration
             bool includeFenced = false,
             bool includeAuthorizedOperations = false,
             CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<ClusterDescription>(
+            admin.Calls.ExecuteSingleAsync<ClusterDescription>(
                 "describe the cluster",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -33,21 +33,21 @@ public static class ClusterAdministration
                         IncludeFencedBrokers = includeFenced,
                         IncludeClusterAuthorizedOperations = includeAuthorizedOperations
                     }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, ToClusterDescription(response));
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, ToClusterDescription(response));
                 },
                 cancellation);
 
         /// <summary>Removes the registration of a broker that will not return.</summary>
         /// <exception cref="ClientException">The broker is still running, or was not registered.</exception>
         public Task UnregisterBrokerAsync(int broker, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 $"unregister broker {broker}",
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
                     var response = await request.RequestAsync(new UnregisterBrokerRequest { BrokerId = broker })
                         .ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -56,7 +56,7 @@ public static class ClusterAdministration
         /// The levels of the features, such as <c>metadata.version</c>, by which the nodes agree on formats.
         /// </summary>
         public Task<FeatureDescription> DescribeFeaturesAsync(CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<FeatureDescription>(
+            admin.Calls.ExecuteSingleAsync<FeatureDescription>(
                 "describe the features",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -66,7 +66,7 @@ public static class ClusterAdministration
                         ClientSoftwareName = "milena",
                         ClientSoftwareVersion = typeof(AdminClient).Assembly.GetName().Version!.ToString(3)
                     }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, message: null, ToFeatureDescription(response));
+                    request.SetResult(key: "", response.ErrorCode, message: null, ToFeatureDescription(response));
                 },
                 cancellation);
 
@@ -81,7 +81,7 @@ public static class ClusterAdministration
             FeatureChange change = FeatureChange.UpgradeOnly,
             bool validateOnly = false,
             CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 "update the features",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -101,14 +101,14 @@ public static class ClusterAdministration
                     var rejected = response.Results.Find(result => result.ErrorCode != ErrorCode.None);
                     var code = rejected?.ErrorCode ?? response.ErrorCode;
                     var message = rejected?.ErrorMessage ?? response.ErrorMessage;
-                    request.Settle(key: "", code, message, value: true);
+                    request.SetResult(key: "", code, message, value: true);
                 },
                 cancellation,
                 changes: !validateOnly);
 
         /// <summary>The nodes of the metadata quorum and their replication progress.</summary>
         public Task<QuorumDescription> DescribeQuorumAsync(CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<QuorumDescription>(
+            admin.Calls.ExecuteSingleAsync<QuorumDescription>(
                 "describe the metadata quorum",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -124,7 +124,7 @@ public static class ClusterAdministration
                             },
                         ],
                     }).ConfigureAwait(false);
-                    if (!request.Accepts(response.ErrorCode, response.ErrorMessage))
+                    if (!request.CheckTopLevelSuccess(response.ErrorCode, response.ErrorMessage))
                     {
                         return;
                     }
@@ -136,7 +136,7 @@ public static class ClusterAdministration
                         partition.HighWatermark,
                         partition.CurrentVoters.ConvertAll(ToQuorumReplica),
                         partition.Observers.ConvertAll(ToQuorumReplica));
-                    request.Settle(key: "", partition.ErrorCode, partition.ErrorMessage, quorum);
+                    request.SetResult(key: "", partition.ErrorCode, partition.ErrorMessage, quorum);
                 },
                 cancellation);
 
@@ -149,7 +149,7 @@ public static class ClusterAdministration
             Guid directoryId,
             IReadOnlyCollection<VoterEndpoint> endpoints,
             CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 $"add node {node} to the voters",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -167,7 +167,7 @@ public static class ClusterAdministration
                             Port = checked((ushort)endpoint.Port)
                         })],
                     }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -176,7 +176,7 @@ public static class ClusterAdministration
         /// <param name="directoryId">The voter's directory id, from <see cref="DescribeQuorumAsync"/>.</param>
         /// <exception cref="ClientException">There is no such voter.</exception>
         public Task RemoveVoterAsync(int node, Guid directoryId, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 $"remove node {node} from the voters",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -188,7 +188,7 @@ public static class ClusterAdministration
                             VoterId = node,
                             VoterDirectoryId = directoryId,
                         }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -204,7 +204,7 @@ public static class ClusterAdministration
             AllowAutoTopicCreation = false,
             IncludeClusterAuthorizedOperations = includeAuthorizedOperations
         }).ConfigureAwait(false);
-        request.Settle(key: "", response.ErrorCode, message: null, ToClusterDescription(response));
+        request.SetResult(key: "", response.ErrorCode, message: null, ToClusterDescription(response));
     }
 
     private static ClusterDescription ToClusterDescription(DescribeClusterResponse response)
@@ -214,7 +214,7 @@ public static class ClusterAdministration
             .OrderBy(broker => broker.BrokerId)
             .Select(broker =>
                 new BrokerDescription(broker.BrokerId, broker.Host, broker.Port, broker.Rack, broker.IsFenced));
-        var operations = AuthorizedOperations.Of(response.ClusterAuthorizedOperations);
+        var operations = AuthorizedOperations.FromBitMask(response.ClusterAuthorizedOperations);
         return new ClusterDescription(response.ClusterId, controller, [.. brokers], operations);
     }
 
@@ -225,7 +225,7 @@ public static class ClusterAdministration
             .OrderBy(broker => broker.NodeId)
             .Select(broker =>
                 new BrokerDescription(broker.NodeId, broker.Host, broker.Port, broker.Rack, IsFenced: false));
-        var operations = AuthorizedOperations.Of(response.ClusterAuthorizedOperations);
+        var operations = AuthorizedOperations.FromBitMask(response.ClusterAuthorizedOperations);
         return new ClusterDescription(response.ClusterId, controller, [.. brokers], operations);
     }
 

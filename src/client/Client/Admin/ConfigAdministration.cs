@@ -49,7 +49,7 @@ public static class ConfigAdministration
                     }).ConfigureAwait(false);
                     foreach (var result in response.Results)
                     {
-                        request.Settle(
+                        request.SetResult(
                             new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName),
                             result.ErrorCode,
                             result.ErrorMessage,
@@ -101,7 +101,7 @@ public static class ConfigAdministration
                     foreach (var result in response.Responses)
                     {
                         var resource = new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName);
-                        request.Settle(resource, result.ErrorCode, result.ErrorMessage, value: true);
+                        request.SetResult(resource, result.ErrorCode, result.ErrorMessage, value: true);
                     }
                 },
                 cancellation).ConfigureAwait(false);
@@ -113,7 +113,7 @@ public static class ConfigAdministration
         /// </param>
         public Task<IReadOnlyList<ConfigResource>> ListConfigResourcesAsync(
             IReadOnlyList<ConfigResourceType>? types = null, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<IReadOnlyList<ConfigResource>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyList<ConfigResource>>(
                 "list the resources that have settings",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -131,7 +131,7 @@ public static class ConfigAdministration
                     var resources = response.ConfigResources.Select(
                         resource =>
                             new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName));
-                    request.Settle(key: "", response.ErrorCode, message: null, [.. resources]);
+                    request.SetResult(key: "", response.ErrorCode, message: null, [.. resources]);
                 },
                 cancellation);
     }

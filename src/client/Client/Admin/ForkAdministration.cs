@@ -49,7 +49,7 @@ internal static class ForkAdministration
             {
                 foreach (var key in request.Keys)
                 {
-                    request.Settle(key, ErrorCode.None, message: null, TopicForks.None);
+                    request.SetResult(key, ErrorCode.None, message: null, TopicForks.None);
                 }
 
                 return;
@@ -75,7 +75,7 @@ internal static class ForkAdministration
                 var forks = TopicForks.Parse(result.Configs.Find(config => config.Name == TopicForks.Setting)?.Value);
                 foreach (var key in topics[result.ResourceName])
                 {
-                    request.Settle(key, error, result.ErrorMessage, forks);
+                    request.SetResult(key, error, result.ErrorMessage, forks);
                 }
             }
         },

@@ -30,7 +30,7 @@ public static class GroupAdministration
                     var listings = response.Groups.ConvertAll(
                         group =>
                             new GroupListing(group.GroupId, group.GroupState, group.GroupType, group.ProtocolType));
-                    request.Settle(request.Broker, response.ErrorCode, message: null, listings);
+                    request.SetResult(request.Broker, response.ErrorCode, message: null, listings);
                 },
                 cancellation).ConfigureAwait(false);
             // A group that is moving to another coordinator may be listed by both brokers.
@@ -81,7 +81,7 @@ public static class GroupAdministration
                     foreach (var result in response.Results)
                     {
                         var reason = result.ErrorCode == ErrorCode.NonEmptyGroup ? "It has members." : null;
-                        request.Settle(result.GroupId, result.ErrorCode, reason, value: true);
+                        request.SetResult(result.GroupId, result.ErrorCode, reason, value: true);
                     }
                 },
                 cancellation,
@@ -127,11 +127,11 @@ public static class GroupAdministration
                         GroupId = group,
                         Members = [.. request.Keys.Select(key => ToMemberIdentity(members[key], reason))],
                     }).ConfigureAwait(false);
-                    if (request.Accepts(response.ErrorCode))
+                    if (request.CheckTopLevelSuccess(response.ErrorCode))
                     {
                         foreach (var member in response.Members)
                         {
-                            request.Settle(member.GroupInstanceId ?? member.MemberId, member.ErrorCode, message: null, value: true);
+                            request.SetResult(member.GroupInstanceId ?? member.MemberId, member.ErrorCode, message: null, value: true);
                         }
                     }
                 },

@@ -22,7 +22,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         await DescribeStreamsGroupsAsync().ConfigureAwait(false);
         foreach (var group in _remainingGroups.ToList())
         {
-            request.Settle(group, ErrorCode.GroupIdNotFound, "There is no such group.", value: null!);
+            request.SetResult(group, ErrorCode.GroupIdNotFound, "There is no such group.", value: null!);
         }
     }
 
@@ -51,7 +51,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
             CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "consumer", GroupMessages.ProtocolType, group.AssignorName,
                 request.Broker, [.. members],
-                AuthorizedOperations.Of(group.AuthorizedOperations)));
+                AuthorizedOperations.FromBitMask(group.AuthorizedOperations)));
         }
     }
 
@@ -77,7 +77,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
             CompleteGroupIfFound(code, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "classic", group.ProtocolType, group.ProtocolData, request.Broker,
                 [.. members],
-                AuthorizedOperations.Of(group.AuthorizedOperations)));
+                AuthorizedOperations.FromBitMask(group.AuthorizedOperations)));
         }
     }
 
@@ -129,7 +129,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                     topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
             CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "share", "share", group.AssignorName, request.Broker, [.. members],
-                AuthorizedOperations.Of(group.AuthorizedOperations)));
+                AuthorizedOperations.FromBitMask(group.AuthorizedOperations)));
         }
     }
 
@@ -168,7 +168,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                 [.. member.Assignment.ActiveTasks.SelectMany(GetTaskPartitions)]));
             CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "streams", "streams", Assignor: "", request.Broker, [.. members],
-                AuthorizedOperations.Of(group.AuthorizedOperations)));
+                AuthorizedOperations.FromBitMask(group.AuthorizedOperations)));
         }
     }
 
@@ -181,7 +181,7 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
         if (code is not (ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion))
         {
             _remainingGroups.Remove(group.Id);
-            request.Settle(group.Id, code, message, group);
+            request.SetResult(group.Id, code, message, group);
         }
     }
 }

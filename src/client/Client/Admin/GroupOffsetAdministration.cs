@@ -63,7 +63,7 @@ public static class GroupOffsetAdministration
                     foreach (var group in response.Groups)
                     {
                         var offsets = ReadCommittedOffsets(group, topicNames);
-                        request.Settle(group.GroupId, FindFirstError(group), message: null, offsets);
+                        request.SetResult(group.GroupId, FindFirstError(group), message: null, offsets);
                     }
                 },
                 cancellation);
@@ -110,7 +110,7 @@ public static class GroupOffsetAdministration
                         GroupId = group,
                         Topics = [.. request.Keys.GroupBy(key => key.Topic).Select(ToOffsetDeleteTopic)],
                     }).ConfigureAwait(false);
-                    if (!request.Accepts(response.ErrorCode))
+                    if (!request.CheckTopLevelSuccess(response.ErrorCode))
                     {
                         return;
                     }
@@ -122,7 +122,7 @@ public static class GroupOffsetAdministration
                             var key = new TopicPartition(topic.Name, partition.PartitionIndex);
                             var isSubscribed = partition.ErrorCode == ErrorCode.GroupSubscribedToTopic;
                             var reason = isSubscribed ? "Members of the group read the topic." : null;
-                            request.Settle(key, partition.ErrorCode, reason, value: true);
+                            request.SetResult(key, partition.ErrorCode, reason, value: true);
                         }
                     }
                 },
@@ -207,7 +207,7 @@ public static class GroupOffsetAdministration
             }
         }
 
-        request.Settle(group, firstError, message: null, offsets);
+        request.SetResult(group, firstError, message: null, offsets);
     }
 
     private static async Task<Dictionary<Guid, string>> FetchTopicNamesByIdAsync(
@@ -237,7 +237,7 @@ public static class GroupOffsetAdministration
                     continue;
                 }
 
-                topics[name].ForEach(partition => request.Settle(partition, topic.ErrorCode, message: null, false));
+                topics[name].ForEach(partition => request.SetResult(partition, topic.ErrorCode, message: null, false));
                 topics.Remove(name);
             }
         }
@@ -278,7 +278,7 @@ public static class GroupOffsetAdministration
                 var hasMembers = partition.ErrorCode is ErrorCode.UnknownMemberId or ErrorCode.RebalanceInProgress;
                 var reason = hasMembers ? "The group has members." : null;
                 var name = names.GetValueOrDefault(topic.TopicId, topic.Name);
-                request.Settle(new TopicPartition(name, partition.PartitionIndex), partition.ErrorCode, reason, value: true);
+                request.SetResult(new TopicPartition(name, partition.PartitionIndex), partition.ErrorCode, reason, value: true);
             }
         }
     }

@@ -51,7 +51,7 @@ public static class LogDirectoryAdministration
                                 Partitions = [.. topic.Select(partition => partition.Partition)]
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle(
+                    request.SetResult(
                         request.Broker, response.ErrorCode, null, [.. response.Results.Select(ToLogDirectory)]);
                 },
                 cancellation).ConfigureAwait(false);
@@ -86,7 +86,7 @@ public static class LogDirectoryAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.TopicName, result.PartitionIndex);
-                            request.Settle(new Replica(partition, request.Broker), result.ErrorCode, message: null, value: true);
+                            request.SetResult(new Replica(partition, request.Broker), result.ErrorCode, message: null, value: true);
                         }
                     }
                 },

@@ -181,7 +181,7 @@ public static class MirrorAdministration
             {
                 if (request.VersionOf(ApiKey.AlterMirror) < 0)
                 {
-                    request.Accepts(ErrorCode.UnsupportedVersion, MirrorsUnsupportedMessage);
+                    request.CheckTopLevelSuccess(ErrorCode.UnsupportedVersion, MirrorsUnsupportedMessage);
                     return;
                 }
 
@@ -195,7 +195,7 @@ public static class MirrorAdministration
                 };
                 configureRequest?.Invoke(message);
                 var response = await request.RequestAsync(message).ConfigureAwait(false);
-                request.Settle(name, response.ErrorCode, response.ErrorMessage, response.Topics);
+                request.SetResult(name, response.ErrorCode, response.ErrorMessage, response.Topics);
             },
             cancellation,
             changes: !validateOnly).ConfigureAwait(false);
@@ -205,7 +205,7 @@ public static class MirrorAdministration
     private static async Task<DescribeMirrorsResponse> DescribeMirrorsAtBrokerAsync(
         AdminClient admin, int broker, string? name, CancellationTokenSource timeout)
     {
-        var response = await admin.Calls.OnceAsync<DescribeMirrorsResponse>(
+        var response = await admin.Calls.ExecuteSingleAsync<DescribeMirrorsResponse>(
             "describe mirrors",
             async (pending, cancellation) =>
             {
@@ -219,13 +219,13 @@ public static class MirrorAdministration
             {
                 if (request.VersionOf(ApiKey.DescribeMirrors) < 0)
                 {
-                    request.Accepts(ErrorCode.UnsupportedVersion, MirrorsUnsupportedMessage);
+                    request.CheckTopLevelSuccess(ErrorCode.UnsupportedVersion, MirrorsUnsupportedMessage);
                     return;
                 }
 
                 var response =
                     await request.RequestAsync(new DescribeMirrorsRequest { Mirror = name }).ConfigureAwait(false);
-                request.Settle(key: "", response.ErrorCode, message: null, response);
+                request.SetResult(key: "", response.ErrorCode, message: null, response);
             },
             timeout.Token).ConfigureAwait(false);
         timeout.CancelAfter(StragglerTimeout);

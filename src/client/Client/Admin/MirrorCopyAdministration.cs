@@ -80,7 +80,7 @@ internal static class MirrorCopyAdministration
                             offset => new TopicPartition(offset.Topic, offset.PartitionIndex),
                             offset => new MirroredOffset(
                                 offset.Offset, offset.Metadata, offset.SourceOffset, offset.IsCopied, offset.IsRead));
-                        request.Settle(
+                        request.SetResult(
                             group.GroupId,
                             group.ErrorCode,
                             null,
@@ -99,7 +99,7 @@ internal static class MirrorCopyAdministration
             IEnumerable<TopicPartition> partitions,
             IReadOnlyDictionary<string, Guid> topicIds,
             CancellationToken cancellation) =>
-            admin.Calls.OnceAsync<IReadOnlyDictionary<TopicPartition, CommittedOffset?>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyDictionary<TopicPartition, CommittedOffset?>>(
                 $"list the offsets of the group '{group}'",
                 admin.Calls.Routes.Coordinator<string>(CoordinatorKind.Group, _ => group),
                 async request =>
@@ -121,7 +121,7 @@ internal static class MirrorCopyAdministration
                         .Append(response.ErrorCode)
                         .Concat(fetched.Select(entry => entry.Error))
                         .FirstOrDefault(IsOffsetFetchFailure);
-                    request.Settle(key: "", error, message: null, fetched.ToDictionary(entry => entry.Partition, ToStableOffset));
+                    request.SetResult(key: "", error, message: null, fetched.ToDictionary(entry => entry.Partition, ToStableOffset));
                 },
                 cancellation);
 
@@ -130,13 +130,13 @@ internal static class MirrorCopyAdministration
         /// cluster.
         /// </summary>
         public Task<IReadOnlyList<ScramKeys>> DescribeScramKeysAsync(CancellationToken cancellation) =>
-            admin.Calls.OnceAsync<IReadOnlyList<ScramKeys>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyList<ScramKeys>>(
                 "read the users' keys",
                 admin.Calls.Routes.Any,
                 async request =>
                 {
                     var response = await request.RequestAsync(new DescribeScramKeysRequest()).ConfigureAwait(false);
-                    request.Settle("", response.ErrorCode, null, response.Credentials.ConvertAll(
+                    request.SetResult("", response.ErrorCode, null, response.Credentials.ConvertAll(
                         credential => new ScramKeys(
                             credential.Name,
                             (ScramMechanism)credential.Mechanism,
@@ -149,7 +149,7 @@ internal static class MirrorCopyAdministration
 
         /// <summary>Sets a user's SCRAM keys directly, without knowing the password. Only Milena has this API.</summary>
         public Task SetScramKeysAsync(ScramKeys keys, CancellationToken cancellation) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 $"change the password of the user '{keys.User}'",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -163,7 +163,7 @@ internal static class MirrorCopyAdministration
                         StoredKey = keys.StoredKey,
                         ServerKey = keys.ServerKey,
                     }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, value: true);
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, value: true);
                 },
                 cancellation);
     }

@@ -64,7 +64,7 @@ public static class PartitionAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.Name, result.PartitionIndex);
-                            request.Settle(partition, result.ErrorCode, message: null, result.LowWatermark);
+                            request.SetResult(partition, result.ErrorCode, message: null, result.LowWatermark);
                         }
                     }
                 },
@@ -97,7 +97,7 @@ public static class PartitionAdministration
                                 }),
                         ],
                     }).ConfigureAwait(false);
-                    if (!request.Accepts(response.ErrorCode))
+                    if (!request.CheckTopLevelSuccess(response.ErrorCode))
                     {
                         return;
                     }
@@ -110,7 +110,7 @@ public static class PartitionAdministration
                             var code = result.ErrorCode == ErrorCode.ElectionNotNeeded
                                 ? ErrorCode.None
                                 : result.ErrorCode;
-                            request.Settle(partition, code, result.ErrorMessage, value: true);
+                            request.SetResult(partition, code, result.ErrorMessage, value: true);
                         }
                     }
                 },
@@ -147,7 +147,7 @@ public static class PartitionAdministration
                         TimeoutMs = request.TimeoutMs,
                         Topics = [.. topics.Select(topic => ToReassignableTopic(topic, replicas))],
                     }).ConfigureAwait(false);
-                    if (!request.Accepts(response.ErrorCode, response.ErrorMessage))
+                    if (!request.CheckTopLevelSuccess(response.ErrorCode, response.ErrorMessage))
                     {
                         return;
                     }
@@ -157,7 +157,7 @@ public static class PartitionAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.Name, result.PartitionIndex);
-                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, value: true);
+                            request.SetResult(partition, result.ErrorCode, result.ErrorMessage, value: true);
                         }
                     }
                 },
@@ -168,7 +168,7 @@ public static class PartitionAdministration
         /// <param name="partitions">The partitions to list; null for all.</param>
         public Task<IReadOnlyDictionary<TopicPartition, Reassignment>> ListReassignmentsAsync(
             IReadOnlyCollection<TopicPartition>? partitions = null, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<IReadOnlyDictionary<TopicPartition, Reassignment>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyDictionary<TopicPartition, Reassignment>>(
                 "list the reassignments",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -183,7 +183,7 @@ public static class PartitionAdministration
                                 PartitionIndexes = [.. topic.Select(partition => partition.Partition)],
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, ReadReassignments(response));
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, ReadReassignments(response));
                 },
                 cancellation);
     }
@@ -238,7 +238,7 @@ public static class PartitionAdministration
         var partitionsBySupport = request.Keys.ToLookup(partition => partitions[partition].FirstVersion <= version);
         foreach (var partition in partitionsBySupport[false])
         {
-            request.Settle(partition, ErrorCode.UnsupportedVersion, "The broker is too old for this request.", value: null!);
+            request.SetResult(partition, ErrorCode.UnsupportedVersion, "The broker is too old for this request.", value: null!);
         }
 
         var supported = partitionsBySupport[true];
@@ -272,7 +272,7 @@ public static class PartitionAdministration
             foreach (var result in topic.Partitions)
             {
                 var partition = new TopicPartition(topic.Name, result.PartitionIndex);
-                request.Settle(partition, result.ErrorCode, message: null, ToFoundOffset(result));
+                request.SetResult(partition, result.ErrorCode, message: null, ToFoundOffset(result));
             }
         }
     }

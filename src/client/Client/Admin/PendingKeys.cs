@@ -22,15 +22,15 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
         new(keys.Distinct().Select(key => KeyValuePair.Create(key, (ErrorCode.None, (string?)null))));
     private readonly HashSet<TKey> _keysWithUnknownOutcome = [];
 
-    protected Lock Access { get; } = new();
+    protected Lock SyncLock { get; } = new();
 
     protected Dictionary<TKey, ClientException> Errors { get; } = [];
 
-    public IReadOnlyList<TKey> Open
+    public IReadOnlyList<TKey> Remaining
     {
         get
         {
-            lock (Access)
+            lock (SyncLock)
             {
                 return [.. _lastErrorByPendingKey.Keys];
             }
@@ -40,7 +40,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     /// <summary>Clears the last errors of these entities before a request is sent for them.</summary>
     public void BeginAttempt(IEnumerable<TKey> entities)
     {
-        lock (Access)
+        lock (SyncLock)
         {
             foreach (var key in entities.Where(_lastErrorByPendingKey.ContainsKey))
             {
@@ -63,7 +63,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     /// </summary>
     public void Reject(TKey key, ErrorCode code, string? message)
     {
-        lock (Access)
+        lock (SyncLock)
         {
             if (!_lastErrorByPendingKey.ContainsKey(key))
             {
@@ -91,7 +91,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     /// <param name="wasSent">Whether the request was sent, so that the broker may have executed it.</param>
     public void Postpone(IEnumerable<TKey> entities, string reason, bool wasSent)
     {
-        lock (Access)
+        lock (SyncLock)
         {
             foreach (var key in entities.Where(_lastErrorByPendingKey.ContainsKey))
             {
@@ -108,7 +108,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     /// <param name="code">Null to use the last temporary error of each entity.</param>
     public void FailPending(IEnumerable<TKey> entities, ErrorCode? code = null, string? message = null)
     {
-        lock (Access)
+        lock (SyncLock)
         {
             foreach (var key in entities.Where(_lastErrorByPendingKey.ContainsKey).ToList())
             {
@@ -170,7 +170,7 @@ internal sealed class PendingKeys<TKey, TValue>(
 
     public void SetResult(TKey key, TValue value)
     {
-        lock (Access)
+        lock (SyncLock)
         {
             if (TryRemovePending(key))
             {

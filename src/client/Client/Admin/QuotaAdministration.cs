@@ -42,7 +42,7 @@ public static class QuotaAdministration
         /// <param name="entity">Limits the list to entities that have these parts; null for all.</param>
         public Task<IReadOnlyDictionary<QuotaEntity, IReadOnlyDictionary<string, double>>> DescribeQuotasAsync(
             QuotaEntity? entity = null, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<IReadOnlyDictionary<QuotaEntity, IReadOnlyDictionary<string, double>>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyDictionary<QuotaEntity, IReadOnlyDictionary<string, double>>>(
                 "list the quotas",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -71,7 +71,7 @@ public static class QuotaAdministration
                             entry.Values.ToDictionary(quota => quota.Key, quota => quota.Value));
                     }
 
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, quotas);
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, quotas);
                 },
                 cancellation);
 
@@ -83,7 +83,7 @@ public static class QuotaAdministration
             IReadOnlyDictionary<string, double?> quotas,
             bool validateOnly = false,
             CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 "change the quotas",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -102,7 +102,7 @@ public static class QuotaAdministration
                         Entries = [new() { Entity = [.. parts], Ops = [.. operations] }],
                     }).ConfigureAwait(false);
                     var result = response.Entries.Single();
-                    request.Settle(key: "", result.ErrorCode, result.ErrorMessage, value: true);
+                    request.SetResult(key: "", result.ErrorCode, result.ErrorMessage, value: true);
                 },
                 cancellation);
     }

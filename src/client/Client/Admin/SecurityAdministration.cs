@@ -16,7 +16,7 @@ public static class SecurityAdministration
         /// <summary>The rules that match a filter; all rules if there is no filter.</summary>
         public Task<IReadOnlyList<AclRule>> DescribeAclsAsync(
             AclFilter? filter = null, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<IReadOnlyList<AclRule>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyList<AclRule>>(
                 "list the ACLs",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -40,7 +40,7 @@ public static class SecurityAdministration
                         (AclPermission)acl.PermissionType,
                         (AclPattern)resource.PatternType,
                         acl.Host)));
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, [.. rules]);
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, [.. rules]);
                 },
                 cancellation);
 
@@ -71,7 +71,7 @@ public static class SecurityAdministration
                     }).ConfigureAwait(false);
                     foreach (var (rule, result) in request.Keys.Zip(response.Results))
                     {
-                        request.Settle(rule, result.ErrorCode, result.ErrorMessage, value: true);
+                        request.SetResult(rule, result.ErrorCode, result.ErrorMessage, value: true);
                     }
                 },
                 cancellation).ConfigureAwait(false);
@@ -115,7 +115,7 @@ public static class SecurityAdministration
                             (AclPermission)acl.PermissionType,
                             (AclPattern)acl.PatternType,
                             acl.Host));
-                        request.Settle(filter, code, message, [.. deletedRules]);
+                        request.SetResult(filter, code, message, [.. deletedRules]);
                     }
                 },
                 cancellation);
@@ -125,7 +125,7 @@ public static class SecurityAdministration
         /// </summary>
         public Task<IReadOnlyDictionary<string, IReadOnlyList<ScramCredential>>> DescribeScramUsersAsync(
             CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<IReadOnlyDictionary<string, IReadOnlyList<ScramCredential>>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyDictionary<string, IReadOnlyList<ScramCredential>>>(
                 "list the users' credentials",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -140,7 +140,7 @@ public static class SecurityAdministration
                         users.Add(result.User, [.. credentials]);
                     }
 
-                    request.Settle(key: "", response.ErrorCode, response.ErrorMessage, users);
+                    request.SetResult(key: "", response.ErrorCode, response.ErrorMessage, users);
                 },
                 cancellation);
 
@@ -193,13 +193,13 @@ public static class SecurityAdministration
 
         private Task AlterScramUserAsync(
             string user, AlterUserScramCredentialsRequest alteration, CancellationToken cancellation) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 $"change the password of the user '{user}'",
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
                     var result = (await request.RequestAsync(alteration).ConfigureAwait(false)).Results.Single();
-                    request.Settle(key: "", result.ErrorCode, result.ErrorMessage, value: true);
+                    request.SetResult(key: "", result.ErrorCode, result.ErrorMessage, value: true);
                 },
                 cancellation,
                 changes: true);

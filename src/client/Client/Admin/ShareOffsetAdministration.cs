@@ -33,7 +33,7 @@ public static class ShareOffsetAdministration
                     }).ConfigureAwait(false);
                     foreach (var group in response.Groups)
                     {
-                        request.Settle(
+                        request.SetResult(
                             group.GroupId, FindFirstError(group), group.ErrorMessage, ReadStartOffsets(group));
                     }
                 },
@@ -57,7 +57,7 @@ public static class ShareOffsetAdministration
                         GroupId = group,
                         Topics = [.. topics.Select(topic => ToAlterOffsetsTopic(topic, offsets))],
                     }).ConfigureAwait(false);
-                    if (!request.Accepts(response.ErrorCode, response.ErrorMessage))
+                    if (!request.CheckTopLevelSuccess(response.ErrorCode, response.ErrorMessage))
                     {
                         return;
                     }
@@ -67,7 +67,7 @@ public static class ShareOffsetAdministration
                         foreach (var result in topic.Partitions)
                         {
                             var partition = new TopicPartition(topic.TopicName, result.PartitionIndex);
-                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, value: true);
+                            request.SetResult(partition, result.ErrorCode, result.ErrorMessage, value: true);
                         }
                     }
                 },
@@ -91,11 +91,11 @@ public static class ShareOffsetAdministration
                                 TopicName = topic,
                             })],
                     }).ConfigureAwait(false);
-                    if (request.Accepts(response.ErrorCode, response.ErrorMessage))
+                    if (request.CheckTopLevelSuccess(response.ErrorCode, response.ErrorMessage))
                     {
                         foreach (var topic in response.Responses)
                         {
-                            request.Settle(topic.TopicName, topic.ErrorCode, topic.ErrorMessage, value: true);
+                            request.SetResult(topic.TopicName, topic.ErrorCode, topic.ErrorMessage, value: true);
                         }
                     }
                 },

@@ -21,7 +21,7 @@ public static class TokenAdministration
             IReadOnlyCollection<string>? renewers = null,
             TimeSpan? maxLifetime = null,
             CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<DelegationToken>(
+            admin.Calls.ExecuteSingleAsync<DelegationToken>(
                 "create a delegation token",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -48,7 +48,7 @@ public static class TokenAdministration
                         DateTimeOffset.FromUnixTimeMilliseconds(response.ExpiryTimestampMs),
                         DateTimeOffset.FromUnixTimeMilliseconds(response.MaxTimestampMs),
                         [.. renewers ?? []]);
-                    request.Settle(key: "", response.ErrorCode, message: null, token);
+                    request.SetResult(key: "", response.ErrorCode, message: null, token);
                 },
                 cancellation,
                 changes: true);
@@ -59,7 +59,7 @@ public static class TokenAdministration
         /// <exception cref="ClientException">There is no such token, or this client may not renew it.</exception>
         public Task<DateTimeOffset> RenewDelegationTokenAsync(
             ReadOnlyMemory<byte> hmac, TimeSpan? period = null, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<DateTimeOffset>(
+            admin.Calls.ExecuteSingleAsync<DateTimeOffset>(
                 "renew the delegation token",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -70,7 +70,7 @@ public static class TokenAdministration
                         RenewPeriodMs = ToProtocolDuration(period)
                     }).ConfigureAwait(false);
                     var expiry = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, response.ExpiryTimestampMs));
-                    request.Settle(key: "", response.ErrorCode, message: null, expiry);
+                    request.SetResult(key: "", response.ErrorCode, message: null, expiry);
                 },
                 cancellation);
 
@@ -79,7 +79,7 @@ public static class TokenAdministration
         /// <exception cref="ClientException">There is no such token, or this client may not expire it.</exception>
         public Task ExpireDelegationTokenAsync(
             ReadOnlyMemory<byte> hmac, TimeSpan? after = null, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<bool>(
+            admin.Calls.ExecuteSingleAsync<bool>(
                 "end the delegation token",
                 admin.Calls.Routes.Controller,
                 async request =>
@@ -89,7 +89,7 @@ public static class TokenAdministration
                         Hmac = hmac,
                         ExpiryTimePeriodMs = ToProtocolDuration(after)
                     }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, message: null, value: true);
+                    request.SetResult(key: "", response.ErrorCode, message: null, value: true);
                 },
                 cancellation,
                 changes: true);
@@ -98,7 +98,7 @@ public static class TokenAdministration
         /// <param name="owners">Such as <c>User:alice</c>; null for all.</param>
         public Task<IReadOnlyList<DelegationToken>> DescribeDelegationTokensAsync(
             IReadOnlyCollection<string>? owners = null, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<IReadOnlyList<DelegationToken>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyList<DelegationToken>>(
                 "list the delegation tokens",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -112,7 +112,7 @@ public static class TokenAdministration
                                 PrincipalName = name.Name
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle(key: "", response.ErrorCode, message: null, [.. response.Tokens.Select(ToDelegationToken)]);
+                    request.SetResult(key: "", response.ErrorCode, message: null, [.. response.Tokens.Select(ToDelegationToken)]);
                 },
                 cancellation);
     }

@@ -73,7 +73,7 @@ public static class TopicAdministration
                     foreach (var topic in response.Topics)
                     {
                         var configs = topic.Configs?.ToDictionary(config => config.Name, config => config.Value);
-                        request.Settle(topic.Name, topic.ErrorCode, topic.ErrorMessage,
+                        request.SetResult(topic.Name, topic.ErrorCode, topic.ErrorMessage,
                             new CreatedTopic(
                                 topic.Name, topic.TopicId, topic.NumPartitions, topic.ReplicationFactor, configs));
                     }
@@ -108,7 +108,7 @@ public static class TopicAdministration
                 {
                     if (request.VersionOf(ApiKey.DeleteTopics) < FirstDeleteVersionWithTopicIds)
                     {
-                        request.Settle(
+                        request.SetResult(
                             id,
                             ErrorCode.UnsupportedVersion,
                             "the cluster deletes topics by their names alone.",
@@ -132,7 +132,7 @@ public static class TopicAdministration
                             admin.Calls.OnTopicDeleting(name);
                         }
 
-                        request.Settle(topic.TopicId, topic.ErrorCode, topic.ErrorMessage, value: true);
+                        request.SetResult(topic.TopicId, topic.ErrorCode, topic.ErrorMessage, value: true);
                     }
                 },
                 cancellation,
@@ -173,7 +173,7 @@ public static class TopicAdministration
                     var response = await request.RequestAsync(deletion).ConfigureAwait(false);
                     foreach (var topic in response.Responses)
                     {
-                        request.Settle(topic.Name!, topic.ErrorCode, topic.ErrorMessage, value: true);
+                        request.SetResult(topic.Name!, topic.ErrorCode, topic.ErrorMessage, value: true);
                     }
                 },
                 cancellation,
@@ -184,7 +184,7 @@ public static class TopicAdministration
         /// <param name="includeInternal">Whether to include internal topics, which only the brokers write to.</param>
         public Task<IReadOnlyList<TopicListing>> ListTopicsAsync(
             bool includeInternal = false, CancellationToken cancellation = default) =>
-            admin.Calls.OnceAsync<IReadOnlyList<TopicListing>>(
+            admin.Calls.ExecuteSingleAsync<IReadOnlyList<TopicListing>>(
                 "list the topics",
                 admin.Calls.Routes.Any,
                 async request =>
@@ -196,7 +196,7 @@ public static class TopicAdministration
                         .Where(topic => includeInternal || !topic.IsInternal)
                         .OrderBy(topic => topic.Name, StringComparer.Ordinal)
                         .Select(topic => new TopicListing(topic.Name!, topic.TopicId, topic.IsInternal));
-                    request.Settle(key: "", response.ErrorCode, message: null, [.. listings]);
+                    request.SetResult(key: "", response.ErrorCode, message: null, [.. listings]);
                 },
                 cancellation);
 
@@ -269,7 +269,7 @@ public static class TopicAdministration
                     }).ConfigureAwait(false);
                     foreach (var topic in response.Results)
                     {
-                        request.Settle(topic.Name, topic.ErrorCode, topic.ErrorMessage, value: true);
+                        request.SetResult(topic.Name, topic.ErrorCode, topic.ErrorMessage, value: true);
                     }
                 },
                 cancellation,
@@ -287,7 +287,7 @@ public static class TopicAdministration
     {
         foreach (var topic in topics)
         {
-            admin.Calls.TopicChanged(topic);
+            admin.Calls.OnTopicChanged(topic);
         }
     }
 
@@ -383,9 +383,9 @@ public static class TopicAdministration
                 if (!continuesOnNextPage)
                 {
                     var operations = includeAuthorizedOperations
-                        ? AuthorizedOperations.Of(topic.TopicAuthorizedOperations)
+                        ? AuthorizedOperations.FromBitMask(topic.TopicAuthorizedOperations)
                         : null;
-                    request.Settle(
+                    request.SetResult(
                         topic.Name!,
                         topic.ErrorCode,
                         null,
@@ -418,10 +418,10 @@ public static class TopicAdministration
                     partition.IsrNodes,
                     partition.OfflineReplicas,
                     EligibleLeaders: null));
-            var operations = AuthorizedOperations.Of(topic.TopicAuthorizedOperations);
+            var operations = AuthorizedOperations.FromBitMask(topic.TopicAuthorizedOperations);
             var description =
                 new TopicDescription(topic.Name!, topic.TopicId, topic.IsInternal, [.. partitions], operations);
-            request.Settle(topic.Name!, topic.ErrorCode, message: null, description);
+            request.SetResult(topic.Name!, topic.ErrorCode, message: null, description);
         }
     }
 

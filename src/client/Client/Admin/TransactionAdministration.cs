@@ -54,7 +54,7 @@ public static class TransactionAdministration
                     var listings = response.TransactionStates.ConvertAll(
                         state =>
                             new TransactionListing(state.TransactionalId, state.ProducerId, state.TransactionState));
-                    request.Settle(request.Broker, response.ErrorCode, message: null, listings);
+                    request.SetResult(request.Broker, response.ErrorCode, message: null, listings);
                 },
                 cancellation).ConfigureAwait(false);
             return [.. transactions.DistinctBy(transaction => transaction.TransactionalId)
@@ -85,7 +85,7 @@ public static class TransactionAdministration
                             TimeSpan.FromMilliseconds(state.TransactionTimeoutMs),
                             ToTimestampOrNull(state.TransactionStartTimeMs),
                             [.. partitions]);
-                        request.Settle(state.TransactionalId, state.ErrorCode, message: null, description);
+                        request.SetResult(state.TransactionalId, state.ErrorCode, message: null, description);
                     }
                 },
                 cancellation);
@@ -117,7 +117,7 @@ public static class TransactionAdministration
                         {
                             var partition = new TopicPartition(topic.Name, result.PartitionIndex);
                             var producers = result.ActiveProducers.ConvertAll(ToProducerState);
-                            request.Settle(partition, result.ErrorCode, result.ErrorMessage, producers);
+                            request.SetResult(partition, result.ErrorCode, result.ErrorMessage, producers);
                         }
                     }
                 },
@@ -157,7 +157,7 @@ public static class TransactionAdministration
                         ],
                     }).ConfigureAwait(false);
                     var result = response.Markers.Single().Topics.Single().Partitions.Single();
-                    request.Settle(partition, result.ErrorCode, message: null, value: true);
+                    request.SetResult(partition, result.ErrorCode, message: null, value: true);
                 },
                 cancellation).ConfigureAwait(false);
             results.ThrowIfFailed();
@@ -182,7 +182,7 @@ public static class TransactionAdministration
                             TransactionalId = id,
                             TransactionTimeoutMs = request.TimeoutMs,
                         }).ConfigureAwait(false);
-                    request.Settle(id, response.ErrorCode, message: null, value: true);
+                    request.SetResult(id, response.ErrorCode, message: null, value: true);
                 })),
                 cancellation).ConfigureAwait(false);
     }

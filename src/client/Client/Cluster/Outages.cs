@@ -21,7 +21,7 @@ internal sealed partial class Outages(
     private readonly Dictionary<int, (long Since, string? Message)> _outagesByBroker = [];
 
     /// <summary>The outage messages if all brokers are unreachable; otherwise null.</summary>
-    public string? OfAll
+    public string? ClusterOutageReason
     {
         get
         {

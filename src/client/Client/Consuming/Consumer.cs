@@ -143,7 +143,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <exception cref="ClientException">A partition or the group has an error that stops reading.</exception>
     public ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
-        _core.Polls.Reads++;
+        _core.Polls.PollCount++;
         _serdePreparation = null;
         MarkProcessed();
 
@@ -175,7 +175,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// </summary>
     internal async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> PollAsync(CancellationToken cancellation)
     {
-        _core.Polls.Reads++;
+        _core.Polls.PollCount++;
         _serdePreparation = null;
         var first = await WaitForNextAsync(mayEndEmpty: true, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
         return first is null ? [] : ReadBatchStartingWith(first);
@@ -280,10 +280,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// </exception>
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
     public Task CommitAsync(CancellationToken cancellation = default) =>
-        _core.Commits.CommitAsync(ReadOffsets(), cancellation);
+        _core.Commits.CommitAsync(GetUncommittedOffsets(), cancellation);
 
     /// <summary>The positions after all records that were read, if they are not committed yet.</summary>
-    internal Dictionary<TopicPartition, CommittedOffset> ReadOffsets()
+    internal Dictionary<TopicPartition, CommittedOffset> GetUncommittedOffsets()
     {
         var offsets = new Dictionary<TopicPartition, CommittedOffset>();
         foreach (var position in _core.Fetcher.Positions)
@@ -328,10 +328,10 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
 
         var positions = _core.Fetcher.Positions;
-        await AddToTransactionAsync(id, transaction, ReadOffsets(), cancellation).ConfigureAwait(false);
+        await AddToTransactionAsync(id, transaction, GetUncommittedOffsets(), cancellation).ConfigureAwait(false);
         foreach (var position in positions)
         {
-            position.HasGiven = false;
+            position.HasReturnedRecords = false;
         }
     }
 
@@ -569,7 +569,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 
         // Set the flag again. A transaction may have cleared it since the batch was returned, and that transaction's
         // offset does not include this record.
-        position.HasGiven = true;
+        position.HasReturnedRecords = true;
         _unprocessedPositions.Add(position);
     }
 
@@ -585,7 +585,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         try
         {
             var isRead = current.TryRead(read, out record);
-            position.HasGiven |= isRead;
+            position.HasReturnedRecords |= isRead;
             if (_serdePreparation is not null)
             {
                 current.StepBack();
@@ -605,7 +605,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         {
             // The exception gives the record's bytes to the application, which may produce output from them. So the
             // record counts as returned.
-            position.HasGiven = true;
+            position.HasReturnedRecords = true;
             throw;
         }
         finally

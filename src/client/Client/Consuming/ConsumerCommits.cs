@@ -23,14 +23,14 @@ internal sealed partial class ConsumerCommits(
     private volatile Revocation? _lastRevocation;
     private volatile bool _isClosed;
 
-    public bool IsAutomatic => committer is not null && options.AutoCommitInterval > TimeSpan.Zero;
+    public bool IsAutoCommitEnabled => committer is not null && options.AutoCommitInterval > TimeSpan.Zero;
 
     /// <summary>Returns the offset to commit for a read position. It never passes a record still in progress.</summary>
     public CommittedOffset GetCommittableOffset(TopicPartition partition, long offset, int leaderEpoch)
     {
         var readOffset = new CommittedOffset(offset, LeaderEpoch: leaderEpoch);
         var committable = options.Work?.Limit(partition, readOffset) ?? readOffset;
-        return committable with { Metadata = replay?.Note ?? "" };
+        return committable with { Metadata = replay?.CommitMetadata ?? "" };
     }
 
     public async Task<Dictionary<TopicPartition, CommittedOffset>> FetchCommittedOffsetsAsync(
@@ -99,7 +99,7 @@ internal sealed partial class ConsumerCommits(
 
     public void StartAutoCommitIfDue()
     {
-        if (IsAutomatic
+        if (IsAutoCommitEnabled
             && _autoCommit.IsCompleted
             && cluster.Options.Time.GetElapsedTime(_autoCommittedAt) >= options.AutoCommitInterval)
         {
@@ -182,7 +182,7 @@ internal sealed partial class ConsumerCommits(
     /// </param>
     public void OnRevoked(IEnumerable<TopicPartition> partitions, long since)
     {
-        if (partitions.Select(fetcher.Find).FirstOrDefault(position => position is { HasGiven: true }) is { } position)
+        if (partitions.Select(fetcher.Find).FirstOrDefault(position => position is { HasReturnedRecords: true }) is { } position)
         {
             _lastRevocation = new Revocation(since, position.Partition);
         }

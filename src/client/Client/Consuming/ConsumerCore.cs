@@ -59,7 +59,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         ClientTelemetry.TrackConsumerLag(Fetcher, cluster.Options.ClientId, group);
 
         var interval = MaxStepInterval;
-        if (Commits.IsAutomatic && options.AutoCommitInterval < MaxStepInterval)
+        if (Commits.IsAutoCommitEnabled && options.AutoCommitInterval < MaxStepInterval)
         {
             interval = options.AutoCommitInterval;
         }

@@ -28,7 +28,7 @@ internal sealed class Rebalancer(
 
     /// <summary>The subscription that is in effect. A step replaces it with <see cref="Subscription"/>.</summary>
     private SubscriptionState? _activeSubscription;
-    private Func<TopicPartition, PartitionPosition>? _firstPosition;
+    private Func<TopicPartition, PartitionPosition>? _initialPositionOverride;
     private bool _hasBeenAssigned;
     private long _rebalancingSince = Never;
 
@@ -71,11 +71,11 @@ internal sealed class Rebalancer(
         {
             if (Subscription is null || _hasBeenAssigned)
             {
-                _firstPosition = null;
+                _initialPositionOverride = null;
                 return false;
             }
 
-            _firstPosition = position;
+            _initialPositionOverride = position;
             return true;
         }
     }
@@ -118,7 +118,7 @@ internal sealed class Rebalancer(
             {
                 await RevokePartitionsAsync(subscription, OwnedPartitions).ConfigureAwait(false);
             }
-            else if (commits.IsAutomatic)
+            else if (commits.IsAutoCommitEnabled)
             {
                 await commits.CommitFinalAsync(OwnedPartitions).ConfigureAwait(false);
             }
@@ -129,7 +129,7 @@ internal sealed class Rebalancer(
             lock (_firstAssignmentLock)
             {
                 fetcher.Drop(OwnedPartitions);
-                _firstPosition = null;
+                _initialPositionOverride = null;
                 _hasBeenAssigned = false;
             }
 
@@ -254,8 +254,8 @@ internal sealed class Rebalancer(
     {
         lock (_firstAssignmentLock)
         {
-            fetcher.SetPositions([.. partitions.Select(_firstPosition ?? createPosition)]);
-            _firstPosition = null;
+            fetcher.SetPositions([.. partitions.Select(_initialPositionOverride ?? createPosition)]);
+            _initialPositionOverride = null;
             _hasBeenAssigned = true;
         }
     }
@@ -274,7 +274,7 @@ internal sealed class Rebalancer(
         }
 
         // Workers cannot commit their own progress, so commit it here even if auto-commit is disabled.
-        if (commits.IsAutomatic || options.Work is not null)
+        if (commits.IsAutoCommitEnabled || options.Work is not null)
         {
             await commits.CommitFinalAsync(partitions).ConfigureAwait(false);
         }

@@ -60,7 +60,7 @@ internal sealed partial class BatchCompleter(
         {
             FailBatch(queue, batch, CreateTransactionEndedError());
         }
-        else if (code == ErrorCode.MessageTooLarge && batch.Records > 1 && !batch.IsIndivisible)
+        else if (code == ErrorCode.MessageTooLarge && batch.RecordCount > 1 && !batch.IsIndivisible)
         {
             queue.SplitAndRetry(batch);
             batch.Dispose();
@@ -139,9 +139,9 @@ internal sealed partial class BatchCompleter(
     {
         _isOutageLogged = false;
         queue.RemoveCompleted(batch, isWritten: true);
-        memory.Return(batch.Memory);
+        memory.Return(batch.ReservedBytes);
         ClientTelemetry.RecordSent(
-            queue.Partition, batch.Records, cluster.Options.Time.GetElapsedTime(batch.CreatedAt));
+            queue.Partition, batch.RecordCount, cluster.Options.Time.GetElapsedTime(batch.CreatedAt));
         batch.Complete(baseOffset);
         batch.Dispose();
     }
@@ -156,7 +156,7 @@ internal sealed partial class BatchCompleter(
         if (transactions is not null)
         {
             // A transaction cannot restart its sequences, so it retries only a batch that has overtaken an earlier one.
-            return code == ErrorCode.OutOfOrderSequenceNumber && queue.IsBehindOthers(batch);
+            return code == ErrorCode.OutOfOrderSequenceNumber && queue.HasEarlierPendingBatch(batch);
         }
 
         return code is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId
@@ -165,7 +165,7 @@ internal sealed partial class BatchCompleter(
 
     private void RetryBatch(PartitionQueue queue, ProducerBatch batch, bool isOutOfOrder)
     {
-        ClientTelemetry.CountRetried(queue.Partition, batch.Records);
+        ClientTelemetry.CountRetried(queue.Partition, batch.RecordCount);
         queue.QueueRetry(batch, cluster.Backoff.GetDelay(batch.Attempts), isOutOfOrder);
     }
 
@@ -179,10 +179,10 @@ internal sealed partial class BatchCompleter(
             new(result.Code, $"{queue.Partition} refuses the record: {reason ?? result.Message ?? result.Code.ToString()}");
 
         var errors = (result.RecordErrors ?? [])
-            .Where(error => error.BatchIndex >= 0 && error.BatchIndex < batch.Records)
+            .Where(error => error.BatchIndex >= 0 && error.BatchIndex < batch.RecordCount)
             .DistinctBy(error => error.BatchIndex)
             .ToDictionary(error => error.BatchIndex, error => CreateRejectionError(error.BatchIndexErrorMessage));
-        if (errors.Count > 0 && errors.Count < batch.Records && !batch.IsIndivisible)
+        if (errors.Count > 0 && errors.Count < batch.RecordCount && !batch.IsIndivisible)
         {
             ReportFailure(batch, errors.Count, errors[errors.Keys.Min()]);
             queue.RetryWithoutRejected(batch, errors);
@@ -197,8 +197,8 @@ internal sealed partial class BatchCompleter(
 
     private void FailBatch(PartitionQueue queue, ProducerBatch batch, ClientException reason)
     {
-        ReportFailure(batch, batch.Records, reason);
-        memory.Return(batch.Memory);
+        ReportFailure(batch, batch.RecordCount, reason);
+        memory.Return(batch.ReservedBytes);
         batch.Fail(reason);
         // Remove the batch last. Otherwise a concurrent flush could find neither the batch nor its failure.
         queue.RemoveCompleted(batch, isWritten: false);
@@ -207,7 +207,7 @@ internal sealed partial class BatchCompleter(
 
     private void ReportFailure(ProducerBatch batch, int records, ClientException reason)
     {
-        if (batch.HasPosted)
+        if (batch.HasPostedRecords)
         {
             _failedTopics[batch.Partition.Topic] = true;
             Interlocked.CompareExchange(ref _postFailure, reason, null);

@@ -65,10 +65,10 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     /// <summary>Whether there is a batch that still accepts records.</summary>
-    public bool IsCollecting => Volatile.Read(ref _openBatch) is not null;
+    public bool HasOpenBatch => Volatile.Read(ref _openBatch) is not null;
 
     /// <summary>The number of batches that wait to be sent.</summary>
-    public int Waiting
+    public int WaitingBatchCount
     {
         get
         {
@@ -187,7 +187,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
             // Count the in-flight limit from the oldest pending batch, because a broker detects duplicates only among
             // the last few batches.
             var maxInFlight = _isSequenceEstablished ? options.MaxInFlight : 1;
-            if (_inFlight.Count > 0 && _sentBatchCount - _inFlight[0].Place >= maxInFlight)
+            if (_inFlight.Count > 0 && _sentBatchCount - _inFlight[0].SendOrder >= maxInFlight)
             {
                 return null;
             }
@@ -284,7 +284,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
             _nextSequence = 0;
             foreach (var batch in _retries)
             {
-                batch.Place = -1;
+                batch.SendOrder = -1;
                 AssignSequence(batch);
             }
         }
@@ -304,7 +304,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     /// <summary>
     /// Whether an earlier batch is still pending. The broker rejects this batch's sequence until it has that batch.
     /// </summary>
-    public bool IsBehindOthers(ProducerBatch batch)
+    public bool HasEarlierPendingBatch(ProducerBatch batch)
     {
         lock (_lock)
         {
@@ -364,7 +364,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     private bool HasCapacity(ProducerBatch batch, int bytes, int records = 1) =>
-        batch.UncompressedBytes + bytes <= _maxBatchBytes && batch.Records + records <= ProducerBatch.MaxRecords;
+        batch.UncompressedBytes + bytes <= _maxBatchBytes && batch.RecordCount + records <= ProducerBatch.MaxRecords;
 
     private static ProducerBatch TakeFirst(List<ProducerBatch> batches)
     {
@@ -399,11 +399,11 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
             AssignSequence(batch);
         }
 
-        if (batch.Place < 0)
+        if (batch.SendOrder < 0)
         {
             // Number a batch only on its first send. That attempt may have been written before the later batches, so
             // the broker's duplicate detection window must still be counted from it during a retry.
-            batch.Place = _sentBatchCount++;
+            batch.SendOrder = _sentBatchCount++;
         }
 
         _inFlight.Add(batch);
@@ -414,6 +414,6 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     private void AssignSequence(ProducerBatch batch)
     {
         batch.BaseSequence = _nextSequence;
-        _nextSequence = RecordBatchHeader.AddSequence(_nextSequence, batch.Records);
+        _nextSequence = RecordBatchHeader.AddSequence(_nextSequence, batch.RecordCount);
     }
 }

@@ -161,7 +161,7 @@ public sealed partial class Producer : IAsyncDisposable
     /// Like <see cref="FlushAsync"/>, but does not throw for failed records. The caller detects failures through its
     /// transaction or with <see cref="HasFailedToPost"/>.
     /// </summary>
-    internal async Task WriteAllAsync(CancellationToken cancellation)
+    internal async Task FlushIgnoringFailuresAsync(CancellationToken cancellation)
     {
         await WaitForPendingRecordsAsync(cancellation).ConfigureAwait(false);
         _ = _sender.Completer.TakePostFailure();
@@ -179,7 +179,7 @@ public sealed partial class Producer : IAsyncDisposable
         }
 
         _sender.Completer.FailWaiting(Queues, BatchCompleter.CreateTransactionEndedError());
-        await WriteAllAsync(cancellation).ConfigureAwait(false);
+        await FlushIgnoringFailuresAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Makes all partitions restart their sequences with the epoch of the next transaction.</summary>
@@ -201,7 +201,7 @@ public sealed partial class Producer : IAsyncDisposable
             _isDisposed = true;
             try
             {
-                if (_transactions?.Open is { } transaction)
+                if (_transactions?.OpenTransaction is { } transaction)
                 {
                     await transaction.DisposeAsync().ConfigureAwait(false);
                 }

@@ -48,12 +48,12 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// <summary>When the batch was created, as a <see cref="TimeProvider"/> timestamp.</summary>
     public long CreatedAt { get; }
 
-    public int Records => _builder.RecordCount;
+    public int RecordCount => _builder.RecordCount;
 
     public int UncompressedBytes { get; private set; } = RecordBatchHeader.Size;
 
     /// <summary>The bytes that the batch's records have reserved in the producer's buffer.</summary>
-    public long Memory { get; private set; }
+    public long ReservedBytes { get; private set; }
 
     /// <summary>
     /// The batch's first sequence number; -1 until it is first sent. Only idempotent producers send it to brokers, but
@@ -65,7 +65,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// How many batches of the partition had been sent when this one was first sent with its current sequence; -1 until
     /// then.
     /// </summary>
-    public long Place { get; set; } = -1;
+    public long SendOrder { get; set; } = -1;
 
     public int Attempts { get; private set; }
 
@@ -78,7 +78,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// <summary>
     /// Whether the batch has a record whose caller does not wait for it. A flush reports the failure of such a record.
     /// </summary>
-    public bool HasPosted { get; private set; }
+    public bool HasPostedRecords { get; private set; }
 
     /// <summary>Completes when each of its records is written or has failed, and never fails itself.</summary>
     public Task<BatchPart[]> Written => _written.Task;
@@ -88,8 +88,8 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     {
         _builder.Add(record.TimestampMs, record.Key, !record.HasKey, record.Value, !record.HasValue, record.Headers);
         UncompressedBytes = _builder.UncompressedBytes;
-        Memory += record.Bytes;
-        HasPosted |= record.IsPosted;
+        ReservedBytes += record.Bytes;
+        HasPostedRecords |= record.IsPosted;
         return (short)(_builder.RecordCount - 1);
     }
 
@@ -151,11 +151,11 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// </summary>
     public (ProducerBatch First, ProducerBatch Second) Split()
     {
-        var half = Records / 2;
+        var half = RecordCount / 2;
         var first = CreateSubBatch(index => index < half);
         var second = CreateSubBatch(index => index >= half);
-        first.Memory = Memory;
-        second.Memory = 0;
+        first.ReservedBytes = ReservedBytes;
+        second.ReservedBytes = 0;
         first.BaseSequence = BaseSequence;
         second.BaseSequence = BaseSequence < 0 ? -1 : RecordBatchHeader.AddSequence(BaseSequence, half);
         return (first, second);
@@ -167,7 +167,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     public ProducerBatch FailRecords(IReadOnlyDictionary<int, ClientException> failures)
     {
         var remaining = CreateSubBatch(index => !failures.ContainsKey(index));
-        remaining.Memory = Memory;
+        remaining.ReservedBytes = ReservedBytes;
         remaining.BaseSequence = BaseSequence;
         foreach (var (index, failure) in failures)
         {
@@ -178,9 +178,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 
     /// <param name="baseOffset">-1 if the broker did not report it.</param>
-    public void Complete(long baseOffset) => CompletePart(new BatchPart(First: 0, Records, baseOffset, Failure: null));
+    public void Complete(long baseOffset) => CompletePart(new BatchPart(First: 0, RecordCount, baseOffset, Failure: null));
 
-    public void Fail(ClientException reason) => CompletePart(new BatchPart(First: 0, Records, BaseOffset: -1, reason));
+    public void Fail(ClientException reason) => CompletePart(new BatchPart(First: 0, RecordCount, BaseOffset: -1, reason));
 
     public void Dispose()
     {
@@ -251,7 +251,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
                 subBatch.Add(
                     new OutgoingRecord(
                         record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.CopyFrom(record),
-                        partition: null, firstTimestamp + record.TimestampDelta, HasPosted));
+                        partition: null, firstTimestamp + record.TimestampDelta, HasPostedRecords));
                 parentIndexes.Add(index);
             }
         }
@@ -289,7 +289,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         {
             _parts.Add(part);
             _completedRecords += part.Records;
-            if (_completedRecords == Records)
+            if (_completedRecords == RecordCount)
             {
                 _parts.Sort(static (left, right) => left.First - right.First);
                 allParts = [.. _parts];

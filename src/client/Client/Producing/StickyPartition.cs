@@ -46,7 +46,7 @@ internal sealed class StickyPartition
             return true;
         }
 
-        return _bytes >= SwitchAfterBytes && !queue.IsCollecting;
+        return _bytes >= SwitchAfterBytes && !queue.HasOpenBatch;
     }
 
     /// <summary>
@@ -66,7 +66,7 @@ internal sealed class StickyPartition
                 continue;
             }
 
-            queueLengths[i] = queueOf(i)?.Waiting ?? 0;
+            queueLengths[i] = queueOf(i)?.WaitingBatchCount ?? 0;
             maxQueueLength = Math.Max(maxQueueLength, queueLengths[i]);
         }
 

@@ -36,7 +36,7 @@ public static class ClientTelemetry
     /// The histogram buckets that the semantic conventions recommend for seconds. The default buckets are meant for
     /// milliseconds, so nearly all measurements would fall into the first one.
     /// </summary>
-    internal static readonly InstrumentAdvice<double> Seconds =
+    internal static readonly InstrumentAdvice<double> DurationBuckets =
         new()
         {
             HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10],
@@ -54,7 +54,7 @@ public static class ClientTelemetry
         "messaging.client.operation.duration",
         "s",
         "From the call to the acknowledgement: of each commit, and of the first record of each batch.",
-        advice: Seconds);
+        advice: DurationBuckets);
 
     /// <summary>Whether there is a current trace to continue, or a listener for new traces.</summary>
     internal static bool IsTracing => Activity.Current is not null || Source.HasListeners();

@@ -8,12 +8,12 @@ namespace Milena.Testing;
 internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions options, Action<string> note)
 {
     /// <summary>Advancing the clock by this much expires group sessions and transactions with default timeouts.</summary>
-    public static readonly TimeSpan Session = TimeSpan.FromSeconds(61);
+    public static readonly TimeSpan SessionExpiryTime = TimeSpan.FromSeconds(61);
 
-    private static readonly TimeSpan RestartAfter = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RestartDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Twice the default interval of a consumer's commits.</summary>
-    private static readonly TimeSpan CommitWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(10);
 
     private readonly InstanceLifecycle[] _lifecycles =
         [.. Enumerable.Range(0, options.Instances).Select(_ => new InstanceLifecycle())];
@@ -43,11 +43,11 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
     {
         var trap = new Trap(point, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         Volatile.Write(ref _trap, trap);
-        await trap.Sprung.Task.WaitAsync(CommitWithin, cancellation)
+        await trap.Sprung.Task.WaitAsync(CommitTimeout, cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (Interlocked.Exchange(ref _trap, null) is not null)
         {
-            note($"  No instance has committed within {CommitWithin.TotalSeconds} s, so instance {fallbackInstance} is killed now.");
+            note($"  No instance has committed within {CommitTimeout.TotalSeconds} s, so instance {fallbackInstance} is killed now.");
             this[fallbackInstance].Kill();
         }
     }
@@ -68,9 +68,9 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
                 note($"  Instance {number} has ended by itself, and is started again. {reason}");
             }
 
-            await Task.Delay(RestartAfter, stopping).ConfigureAwait(false);
+            await Task.Delay(RestartDelay, stopping).ConfigureAwait(false);
             // Expire the dead member's session now, so that its groups do not wait for it.
-            broker.Clock.Advance(Session);
+            broker.Clock.Advance(SessionExpiryTime);
             Volatile.Write(ref _lifecycles[number - 1], new InstanceLifecycle());
             Interlocked.Increment(ref _restarts);
         }

@@ -85,7 +85,7 @@ public sealed class MilenaFaultTest
                 await Task.Delay(fault.Peace, ending.Token).ConfigureAwait(false);
                 LogEvent($"Input {Volatile.Read(ref _sentCount)}: {fault}");
                 await InjectFaultAsync(fault, ending.Token).ConfigureAwait(false);
-                await WaitUntilAsync(() => _broker.IsWhole, "all replicas are in sync again", ending.Token)
+                await WaitUntilAsync(() => _broker.IsHealthy, "all replicas are in sync again", ending.Token)
                     .ConfigureAwait(false);
             }
 
@@ -142,7 +142,7 @@ public sealed class MilenaFaultTest
                 break;
             case Fault.InstanceCutOff:
                 instance.CutOff();
-                _broker.Clock.Advance(Instances.Session);
+                _broker.Clock.Advance(Instances.SessionExpiryTime);
                 await Task.Delay(fault.Length, ending).ConfigureAwait(false);
                 instance.Heal();
                 break;
@@ -153,7 +153,7 @@ public sealed class MilenaFaultTest
                 break;
             case Fault.NodeCutOff:
                 _broker.CutOff(fault.Node);
-                await WaitUntilAsync(() => _broker.IsGivenUp(fault.Node), "the other nodes give the node up", ending)
+                await WaitUntilAsync(() => _broker.IsSeenAsFenced(fault.Node), "the other nodes give the node up", ending)
                     .ConfigureAwait(false);
                 await Task.Delay(fault.Length, ending).ConfigureAwait(false);
                 _broker.Heal(fault.Node);

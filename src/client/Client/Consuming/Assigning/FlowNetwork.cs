@@ -48,7 +48,7 @@ internal sealed class FlowNetwork
     /// Whether the node is still reachable from the source in the residual graph after <see cref="Solve"/>. Such nodes
     /// form the source side of a minimum cut.
     /// </summary>
-    public bool IsBeforeBottleneck(int node) => _distance[node] != Unreached;
+    public bool IsOnSourceSideOfMinCut(int node) => _distance[node] != Unreached;
 
     public void Solve()
     {

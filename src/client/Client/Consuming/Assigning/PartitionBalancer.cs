@@ -168,8 +168,8 @@ internal sealed class PartitionBalancer
         }
 
         network.Solve();
-        var cohorts = tier.Cohorts.ToLookup(cohort => network.IsBeforeBottleneck(cohortNodes[cohort]));
-        var pools = tier.Pools.ToLookup(pool => network.IsBeforeBottleneck(poolNodes[pool]));
+        var cohorts = tier.Cohorts.ToLookup(cohort => network.IsOnSourceSideOfMinCut(cohortNodes[cohort]));
+        var pools = tier.Pools.ToLookup(pool => network.IsOnSourceSideOfMinCut(poolNodes[pool]));
         var upperTier = new Tier([.. cohorts[true]], [.. pools[true]], MinLoad: pivotLoad, tier.MaxLoad);
         var lowerTier = new Tier([.. cohorts[false]], [.. pools[false]], tier.MinLoad, MaxLoad: pivotLoad);
         return [upperTier, lowerTier];

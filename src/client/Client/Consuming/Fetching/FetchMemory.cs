@@ -24,10 +24,10 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
     private readonly MemoryReservation _reservation = memory.Open("Decompressing a record batch");
     private readonly ConcurrentDictionary<int, long> _lastBytesByBroker = new();
 
-    public bool IsShort => memory.IsShort;
+    public bool IsMemoryLow => memory.IsShort;
 
     /// <summary>The size limit, in decompressed bytes, of a batch that is returned to the application.</summary>
-    public int MaxBatchBytes => IsShort ? LowMemoryBufferBytes : DefaultBufferBytes;
+    public int MaxBatchBytes => IsMemoryLow ? LowMemoryBufferBytes : DefaultBufferBytes;
 
     /// <summary>Reserves memory for a fetch, by the size of the broker's last response.</summary>
     /// <returns>The limit for the response, which must be passed to <see cref="EndFetch"/>.</returns>
@@ -36,7 +36,7 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
         // Allow twice the last response, but at most a quarter of the spare memory.
         var lastResponseBytes = _lastBytesByBroker.GetValueOrDefault(broker, DefaultBufferBytes);
         var expectedBytes = Math.Min(2 * lastResponseBytes, memory.SpareBufferBytes / 4);
-        var allowedBytes = IsShort ? LowMemoryBufferBytes : Math.Max(expectedBytes, UnreservedBytes);
+        var allowedBytes = IsMemoryLow ? LowMemoryBufferBytes : Math.Max(expectedBytes, UnreservedBytes);
         var limit = (int)Math.Min(maxBytes, allowedBytes);
         _reservation.Overdraw(Math.Max(0, limit - UnreservedBytes));
         return limit;

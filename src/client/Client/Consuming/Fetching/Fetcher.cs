@@ -150,7 +150,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
                 foreach (var position in failure.Positions)
                 {
-                    position.PausedUntil = GetTimestampAfter(_cluster.Options.RetryBackoff);
+                    position.BackoffUntil = GetTimestampAfter(_cluster.Options.RetryBackoff);
                 }
 
                 SendFetches();
@@ -194,12 +194,12 @@ internal sealed partial class Fetcher : IAsyncDisposable
         Exception? deferredError = null;
         lock (_lock)
         {
-            var wasAtLimit = fetched.Position.Waiting >= MaxBufferedFetchesPerPartition;
-            fetched.Position.Waiting--;
+            var wasAtLimit = fetched.Position.BufferedFetchCount >= MaxBufferedFetchesPerPartition;
+            fetched.Position.BufferedFetchCount--;
 
             // Fetch only if a limit held this partition back. Otherwise its next fetch has already been sent.
             hasCapacity = wasAtLimit || fetched.Position.Stage != PositionStage.Known || _isFull;
-            if (fetched.Position.Waiting == 0)
+            if (fetched.Position.BufferedFetchCount == 0)
             {
                 deferredError = fetched.Position.ErrorAfterRecords;
                 fetched.Position.ErrorAfterRecords = null;
@@ -232,8 +232,8 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
             position.FetchOffset = nextOffset;
             position.FetchedEpoch = leaderEpoch;
-            position.Turn = ++_lastFetchSequence;
-            position.Waiting++;
+            position.LastFetchSequence = ++_lastFetchSequence;
+            position.BufferedFetchCount++;
             _fetched.AddLast(fetched);
             return true;
         }
@@ -256,9 +256,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
     {
         lock (_lock)
         {
-            if (position.Waiting > 0)
+            if (position.BufferedFetchCount > 0)
             {
-                position.PausedUntil = long.MaxValue;
+                position.BackoffUntil = long.MaxValue;
                 position.ErrorAfterRecords = error;
                 return;
             }
@@ -274,7 +274,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         {
             foreach (var position in positions)
             {
-                position.PausedUntil = long.MaxValue;
+                position.BackoffUntil = long.MaxValue;
             }
 
             _failures.Enqueue(new Failure(positions, error));
@@ -292,7 +292,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         {
             var waitingBytes = _fetched.Where(records => !records.Position.IsPaused)
                 .Sum(records => (long)records.Bytes);
-            var mustSaveMemory = waitingBytes > 0 && Memory is { IsShort: true };
+            var mustSaveMemory = waitingBytes > 0 && Memory is { IsMemoryLow: true };
             _isFull = waitingBytes >= _options.MaxWaitingBytes || mustSaveMemory;
             if (_isFull || _stopping.IsCancellationRequested)
             {
@@ -302,7 +302,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
             foreach (var (broker, positions) in GroupFetchablePositionsByBroker())
             {
                 positions.ForEach(position => position.IsRequested = true);
-                positions.Sort((left, right) => left.Turn.CompareTo(right.Turn));
+                positions.Sort((left, right) => left.LastFetchSequence.CompareTo(right.LastFetchSequence));
                 var isExtra = _inFlight.ContainsKey((broker, IsExtra: false));
                 _inFlight[(broker, isExtra)] = Task.Run(() => FetchFromBrokerAsync(broker, isExtra, positions));
             }
@@ -366,14 +366,14 @@ internal sealed partial class Fetcher : IAsyncDisposable
                 continue;
             }
 
-            var mustDrainBeforeReset = position.Waiting > 0 && position.Stage != PositionStage.Known;
-            if (position.Waiting >= MaxBufferedFetchesPerPartition || mustDrainBeforeReset)
+            var mustDrainBeforeReset = position.BufferedFetchCount > 0 && position.Stage != PositionStage.Known;
+            if (position.BufferedFetchCount >= MaxBufferedFetchesPerPartition || mustDrainBeforeReset)
             {
                 // Skip the whole broker. A fetch without this partition could wait for records of other partitions,
                 // while the application waits for this one.
                 skippedBrokers.Add(broker);
             }
-            else if (position.PausedUntil <= now)
+            else if (position.BackoffUntil <= now)
             {
                 if (!fetchable.TryGetValue(broker, out var positions))
                 {
@@ -385,7 +385,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
             }
             else
             {
-                ScheduleRetry(position.PausedUntil);
+                ScheduleRetry(position.BackoffUntil);
             }
         }
 
@@ -418,10 +418,10 @@ internal sealed partial class Fetcher : IAsyncDisposable
             return CoordinatorPseudoBroker;
         }
 
-        var hasPreferredReplica = position.Follower >= 0 && position.FollowerUntil > now;
-        if (position.Stage == PositionStage.Known && hasPreferredReplica && view.Brokers.ContainsKey(position.Follower))
+        var hasPreferredReplica = position.PreferredReplica >= 0 && position.PreferredReplicaExpiresAt > now;
+        if (position.Stage == PositionStage.Known && hasPreferredReplica && view.Brokers.ContainsKey(position.PreferredReplica))
         {
-            return position.Follower;
+            return position.PreferredReplica;
         }
 
         var topic = view.Topics.GetValueOrDefault(position.Partition.Topic);
@@ -495,7 +495,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
                 position.IsRequested = false;
                 if (retryAt is { } timestamp)
                 {
-                    position.PausedUntil = Math.Max(position.PausedUntil, timestamp);
+                    position.BackoffUntil = Math.Max(position.BackoffUntil, timestamp);
                     position.FailingSince = Math.Min(position.FailingSince, timestamp);
                 }
                 else

@@ -80,7 +80,7 @@ internal sealed partial class PartitionFetch(
         }
 
         var fetchable = positions.FindAll(
-            position => position is { Stage: PositionStage.Known, IsDropped: false, PausedUntil: < long.MaxValue });
+            position => position is { Stage: PositionStage.Known, IsDropped: false, BackoffUntil: < long.MaxValue });
         if (fetchable.Count == 0)
         {
             return false;
@@ -189,7 +189,7 @@ internal sealed partial class PartitionFetch(
     {
         var view = cluster.View;
         var epochsToValidate = new Dictionary<TopicPartition, (int Last, int Current)>();
-        foreach (var position in positions.Where(position => position is { Stage: PositionStage.Known, Follower: < 0 }))
+        foreach (var position in positions.Where(position => position is { Stage: PositionStage.Known, PreferredReplica: < 0 }))
         {
             var current = view.Topics.GetValueOrDefault(position.Partition.Topic)?.Find(
                 position.Partition.Partition)?.LeaderEpoch
@@ -288,7 +288,7 @@ internal sealed partial class PartitionFetch(
         {
             session.Restart();
             // The broker may be an unreachable follower, so fall back to the leader.
-            fetcher.RunLocked(() => positions.ForEach(position => position.Follower = -1));
+            fetcher.RunLocked(() => positions.ForEach(position => position.PreferredReplica = -1));
             throw;
         }
         finally
@@ -449,8 +449,8 @@ internal sealed partial class PartitionFetch(
             fetcher.RunLocked(() =>
             {
                 var time = cluster.Options.Time;
-                position.Follower = partition.PreferredReadReplica;
-                position.FollowerUntil = time.GetTimestamp()
+                position.PreferredReplica = partition.PreferredReadReplica;
+                position.PreferredReplicaExpiresAt = time.GetTimestamp()
                     + (long)(cluster.Options.MetadataMaxAge.TotalSeconds * time.TimestampFrequency);
             });
         }
@@ -484,8 +484,8 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata may help.</returns>
     private bool HandlePartitionError(PartitionPosition position, ErrorCode code)
     {
-        var wasFollower = position.Follower >= 0;
-        fetcher.RunLocked(() => position.Follower = -1);
+        var wasFollower = position.PreferredReplica >= 0;
+        fetcher.RunLocked(() => position.PreferredReplica = -1);
         switch (code)
         {
             case ErrorCode.OffsetOutOfRange when wasFollower:

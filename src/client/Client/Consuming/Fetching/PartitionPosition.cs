@@ -58,22 +58,22 @@ internal sealed class PartitionPosition
     public int CheckedEpoch { get; set; } = -1;
 
     /// <summary>A follower in this client's rack that is read from instead of the leader; -1 for none.</summary>
-    public int Follower { get; set; } = -1;
+    public int PreferredReplica { get; set; } = -1;
 
     /// <summary>The timestamp at which the leader is asked again which follower to read from.</summary>
-    public long FollowerUntil { get; set; }
+    public long PreferredReplicaExpiresAt { get; set; }
 
     /// <summary>Whether a request for this partition is in flight.</summary>
     public bool IsRequested { get; set; }
 
     /// <summary>The number of fetch responses that the application has not finished reading.</summary>
-    public int Waiting { get; set; }
+    public int BufferedFetchCount { get; set; }
 
     /// <summary>Thrown once the application has read the buffered records.</summary>
     public Exception? ErrorAfterRecords { get; set; }
 
     /// <summary>After an error, the partition is not fetched before this timestamp.</summary>
-    public long PausedUntil { get; set; } = long.MinValue;
+    public long BackoffUntil { get; set; } = long.MinValue;
 
     /// <summary>
     /// The timestamp since which all requests for the partition have failed; <see cref="long.MaxValue"/> if the last
@@ -85,7 +85,7 @@ internal sealed class PartitionPosition
     /// A sequence number of the partition's last fetched records. Partitions with lower numbers come first in a
     /// request, for fairness.
     /// </summary>
-    public long Turn { get; set; }
+    public long LastFetchSequence { get; set; }
 
     /// <summary>The high watermark, or the last stable offset for read-committed; -1 before any response.</summary>
     public long EndOffset { get; set; } = -1;
@@ -125,7 +125,7 @@ internal sealed class PartitionPosition
     /// <summary>
     /// Whether records were returned to the application since the position was last added to a transaction.
     /// </summary>
-    public bool HasGiven { get; set; }
+    public bool HasReturnedRecords { get; set; }
 
     /// <summary>The group's committed offset; -1 for none.</summary>
     public long CommittedOffset { get; set; } = -1;
@@ -163,7 +163,7 @@ internal sealed class PartitionPosition
     public static PartitionPosition CreateReplacement(PartitionPosition before, CommittedOffset offset)
     {
         var position = At(before.Partition, offset);
-        position.HasGiven = before.HasGiven;
+        position.HasReturnedRecords = before.HasReturnedRecords;
         position.TopicId = before.TopicId;
         position.FormerTopicId = before.FormerTopicId;
         if (before.ProcessedOffset >= 0 && before.ProcessedOffset < offset.Offset)
@@ -198,7 +198,7 @@ internal sealed class PartitionPosition
     {
         Stage = PositionStage.Timestamp;
         Timestamp = timestamp;
-        Follower = -1;
+        PreferredReplica = -1;
     }
 
     public void MarkProcessed()

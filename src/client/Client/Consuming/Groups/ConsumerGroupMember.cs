@@ -134,7 +134,7 @@ internal sealed partial class ConsumerGroupMember(
         var lastSent = default(SentState);
         var interval = TimeSpan.Zero;
         HashSet<(Guid Topic, int Partition)>? acceptedAssignment = null;
-        var lastPollCount = polls.Reads;
+        var lastPollCount = polls.PollCount;
         var lastPolledAt = cluster.Options.Time.GetTimestamp();
         var attempt = 0;
         while (!stopping.IsCancellationRequested)
@@ -142,9 +142,9 @@ internal sealed partial class ConsumerGroupMember(
             try
             {
                 // Leave the group if the application has not polled within the maximum poll interval.
-                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != lastPollCount)
+                if (polls.IsWaiting || Volatile.Read(ref polls.PollCount) != lastPollCount)
                 {
-                    lastPollCount = Volatile.Read(ref polls.Reads);
+                    lastPollCount = Volatile.Read(ref polls.PollCount);
                     lastPolledAt = cluster.Options.Time.GetTimestamp();
                 }
                 else if (cluster.Options.Time.GetElapsedTime(lastPolledAt) > options.MaxWork)

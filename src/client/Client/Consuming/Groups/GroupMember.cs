@@ -20,7 +20,7 @@ internal sealed class PollTracker
     private volatile bool _isWaiting;
 
     /// <summary>Counts the calls for records. Written only by the reader.</summary>
-    public long Reads;
+    public long PollCount;
 
     /// <summary>
     /// Whether the reader is waiting for records. That time does not count towards the maximum poll interval.
@@ -311,7 +311,7 @@ internal sealed partial class GroupMember(
 
     private Task RunHeartbeatLoopAsync(MemberGeneration member, CancellationToken stopping)
     {
-        var lastPollCount = polls.Reads;
+        var lastPollCount = polls.PollCount;
         var lastPolledAt = cluster.Options.Time.GetTimestamp();
         var pause = options.HeartbeatInterval;
         var retryBackoff = Min(cluster.Options.RetryBackoffMax, pause);
@@ -332,9 +332,9 @@ internal sealed partial class GroupMember(
             while (true)
             {
                 await Task.Delay(pause, cluster.Options.Time, stopping).ConfigureAwait(false);
-                if (polls.IsWaiting || Volatile.Read(ref polls.Reads) != lastPollCount)
+                if (polls.IsWaiting || Volatile.Read(ref polls.PollCount) != lastPollCount)
                 {
-                    lastPollCount = Volatile.Read(ref polls.Reads);
+                    lastPollCount = Volatile.Read(ref polls.PollCount);
                     lastPolledAt = cluster.Options.Time.GetTimestamp();
                 }
                 else if (cluster.Options.Time.GetElapsedTime(lastPolledAt) > options.MaxWork)

@@ -14,7 +14,7 @@ internal sealed partial class Replay(
 {
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
 
-    public string Note { get; } = $"replayed from {from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)}";
+    public string CommitMetadata { get; } = $"replayed from {from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)}";
 
     /// <summary>Finds the start offsets. None is above the committed offset, because that would skip records.</summary>
     public async Task<OffsetCommitter.Found> FindStartOffsetsAsync(
@@ -24,7 +24,7 @@ internal sealed partial class Replay(
         var partitionsToRewind = partitions
             .Where(partition => found.Topics.Contains(partition.Topic))
             .Where(partition => !options.OwnTopics.Contains(partition.Topic))
-            .Where(partition => found.Offsets.GetValueOrDefault(partition).Metadata != Note)
+            .Where(partition => found.Offsets.GetValueOrDefault(partition).Metadata != CommitMetadata)
             .ToList();
 
         // Query the end offsets first. In the reverse order, a record that arrives between the queries would be skipped.

@@ -106,7 +106,7 @@ internal sealed class AcquiredRecords
     {
         if (_nextOffset < offset)
         {
-            _lane.QueueAcknowledgement(this, _nextOffset, offset - 1, ShareLane.Gap);
+            _lane.QueueAcknowledgement(this, _nextOffset, offset - 1, ShareLane.GapAckType);
         }
     }
 }

@@ -30,11 +30,11 @@ internal sealed partial class ShareLane(
     CancellationToken stopping)
 {
     /// <summary>The acknowledgement type for acquired offsets that have no record.</summary>
-    public const sbyte Gap = 0;
+    public const sbyte GapAckType = 0;
 
-    private const sbyte Renew = 4;
-    private const int FirstEpoch = 0;
-    private const int LastEpoch = -1;
+    private const sbyte RenewAckType = 4;
+    private const int OpenSessionEpoch = 0;
+    private const int CloseSessionEpoch = -1;
 
     /// <summary>
     /// The next response is fetched while the application reads one. More are not prefetched, because their acquisition
@@ -100,7 +100,7 @@ internal sealed partial class ShareLane(
     /// </returns>
     public Task<ErrorCode>? QueueAcknowledgement(AcquiredRecords from, long first, long last, sbyte type)
     {
-        var isOutcome = type is not (Gap or Renew);
+        var isOutcome = type is not (GapAckType or RenewAckType);
         lock (_gate)
         {
             if (from.Session != _session)
@@ -120,7 +120,7 @@ internal sealed partial class ShareLane(
             }
 
             ranges[first] = (last, type);
-            _pendingAcks.HasRenewals |= type == Renew;
+            _pendingAcks.HasRenewals |= type == RenewAckType;
             _pendingAcks.HasOutcomes |= isOutcome;
             return _pendingAcks.Completion.Task;
         }
@@ -128,7 +128,7 @@ internal sealed partial class ShareLane(
 
     public Task<ErrorCode> RenewAsync(AcquiredRecords from, long offset)
     {
-        var result = QueueAcknowledgement(from, offset, offset, Renew);
+        var result = QueueAcknowledgement(from, offset, offset, RenewAckType);
         _workSignal.Release();
         return result ?? Task.FromResult(ErrorCode.InvalidRecordState);
     }
@@ -178,7 +178,7 @@ internal sealed partial class ShareLane(
     public async Task CloseAsync(CancellationToken cancellation)
     {
         await _running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_epoch == FirstEpoch)
+        if (_epoch == OpenSessionEpoch)
         {
             return;
         }
@@ -191,7 +191,7 @@ internal sealed partial class ShareLane(
                 {
                     GroupId = group,
                     MemberId = member,
-                    ShareSessionEpoch = LastEpoch,
+                    ShareSessionEpoch = CloseSessionEpoch,
                     Topics = ToAcknowledgeTopics(finalAcks),
                 };
             using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
@@ -230,7 +230,7 @@ internal sealed partial class ShareLane(
                     acks = TakePendingAcks();
                     await SendShareFetchAsync(acks).ConfigureAwait(false);
                 }
-                else if (_pendingAcks.Ranges.Count > 0 && _epoch != FirstEpoch)
+                else if (_pendingAcks.Ranges.Count > 0 && _epoch != OpenSessionEpoch)
                 {
                     acks = TakePendingAcks();
                     await SendAcknowledgementsAsync(acks).ConfigureAwait(false);
@@ -493,7 +493,7 @@ internal sealed partial class ShareLane(
     {
         lock (_gate)
         {
-            _epoch = FirstEpoch;
+            _epoch = OpenSessionEpoch;
             _sessionPartitions = [];
             _session++;
             CompleteAcks(acks, reason);

@@ -102,7 +102,7 @@ public sealed class Transaction : IAsyncDisposable
     public async Task CommitAsync(CancellationToken cancellation = default)
     {
         _id.BeginCommit(this);
-        await _producer.WriteAllAsync(cancellation).ConfigureAwait(false);
+        await _producer.FlushIgnoringFailuresAsync(cancellation).ConfigureAwait(false);
         await _id.EndAsync(this, commit: true, cancellation).ConfigureAwait(false);
     }
 

@@ -61,7 +61,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     }
 
     /// <summary>Null if none is open.</summary>
-    public Transaction? Open
+    public Transaction? OpenTransaction
     {
         get
         {
@@ -165,7 +165,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         }
     }
 
-    public bool IsOpen(Transaction transaction) => Open == transaction;
+    public bool IsOpen(Transaction transaction) => OpenTransaction == transaction;
 
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
     public void ThrowIfEnded(Transaction transaction)
