@@ -50,7 +50,7 @@ public sealed record InlineHandler(Func<HttpContext, byte[], ValueTask<bool>> Tr
             return context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false } ? [] : null;
         }
 
-        if (length > Math.Min(MaxBodyBytes, RequestMemory.FreeBytes))
+        if (length > Math.Min(MaxBodyBytes, RequestMemory.MaxUnreservedBytes))
         {
             return null;
         }

@@ -9,13 +9,13 @@ namespace Milena.Http;
 public static class JsonExchange
 {
     private const int MaxCachedChars = 256 << 10;
-    private const int CharsPerChoice = 100;
+    private const int CacheEntryOverheadChars = 100;
 
     /// <summary>
     /// Caches the media type chosen for each Accept header. A client repeats the same header, and parsing it costs more
     /// than serving a short request.
     /// </summary>
-    private static readonly BoundedCache<(string Accept, IReadOnlyList<string> Served), string?> Choices =
+    private static readonly BoundedCache<(string Accept, IReadOnlyList<string> Served), string?> MediaTypeCache =
         new(MaxCachedChars);
 
     /// <summary>The request's body.</summary>
@@ -153,10 +153,10 @@ public static class JsonExchange
             return accept;
         }
 
-        if (!Choices.TryGet((accept, mediaTypes), out var chosen))
+        if (!MediaTypeCache.TryGet((accept, mediaTypes), out var chosen))
         {
             chosen = ChooseMediaType(accept, mediaTypes);
-            Choices.Add((accept, mediaTypes), chosen, CharsPerChoice + accept.Length);
+            MediaTypeCache.Add((accept, mediaTypes), chosen, CacheEntryOverheadChars + accept.Length);
         }
 
         return chosen;

@@ -37,7 +37,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
                 _entries[requester] = entry;
             }
 
-            entry.Uses++;
+            entry.ReferenceCount++;
             entry.Expiry?.Dispose();
             entry.Expiry = null;
             return new Share(this, requester, entry);
@@ -66,8 +66,8 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
     {
         lock (_gate)
         {
-            entry.Uses--;
-            if (entry.Uses == 0 && !_isDisposed)
+            entry.ReferenceCount--;
+            if (entry.ReferenceCount == 0 && !_isDisposed)
             {
                 var maxIdle = _entries.Count > ManyEntries ? MaxIdleAmongMany : MaxIdle;
                 entry.Expiry = time.CreateTimer(
@@ -81,7 +81,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         lock (_gate)
         {
             // The object may have been rented again just as the timer fired.
-            if (entry.Uses > 0 || entry.Expiry is null || _isDisposed)
+            if (entry.ReferenceCount > 0 || entry.Expiry is null || _isDisposed)
             {
                 return;
             }
@@ -123,7 +123,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
     {
         public T Value => value;
 
-        public int Uses { get; set; }
+        public int ReferenceCount { get; set; }
 
         /// <summary>The timer that evicts the idle entry; null while the entry is in use.</summary>
         public ITimer? Expiry { get; set; }

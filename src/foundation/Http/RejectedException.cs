@@ -9,10 +9,10 @@ namespace Milena.Http;
 public sealed class RejectedException(int errorCode, string message, Exception? inner = null)
     : Exception(message, inner)
 {
-    private const int LastStatus = 999;
+    private const int MaxHttpStatus = 999;
 
     public int ErrorCode { get; } = errorCode;
 
     /// <summary>The first three digits of <see cref="ErrorCode"/>.</summary>
-    public int Status { get; } = errorCode > LastStatus ? errorCode / 100 : errorCode;
+    public int Status { get; } = errorCode > MaxHttpStatus ? errorCode / 100 : errorCode;
 }

@@ -17,13 +17,13 @@ public sealed class RequestMemory : IDisposable
     /// Bodies and schemas up to this size need no reservation. An operator can therefore still send a request to stop
     /// the work that has exhausted the budget.
     /// </summary>
-    internal const int FreeBytes = 16 << 10;
+    internal const int MaxUnreservedBytes = 16 << 10;
 
     /// <summary>
     /// The memory reserved per body byte. It covers a buffer that grows by doubling, the UTF-16 text and the resulting
     /// record.
     /// </summary>
-    internal const int BytesPerByte = 6;
+    internal const int ReservedBytesPerBodyByte = 6;
 
     internal const string Owner = "The request";
 
@@ -33,7 +33,7 @@ public sealed class RequestMemory : IDisposable
     private readonly HttpContext _context;
     private readonly Stream _body;
     private readonly MemoryReservation _reservation;
-    private long _largestItemBytes = FreeBytes;
+    private long _largestItemBytes = MaxUnreservedBytes;
 
     internal RequestMemory(HttpContext context, ServiceMemory budget)
     {
@@ -42,7 +42,7 @@ public sealed class RequestMemory : IDisposable
         Budget = budget;
         _reservation = budget.Open(Owner);
         context.Features.Set(this);
-        var isSmallBody = context.Request.ContentLength is <= FreeBytes;
+        var isSmallBody = context.Request.ContentLength is <= MaxUnreservedBytes;
         if (!isSmallBody && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
         {
             context.Request.Body = new ReservingBody(_body, context.Request.ContentLength, this);
@@ -57,7 +57,7 @@ public sealed class RequestMemory : IDisposable
     public static MemoryReservation ReserveForSchema(string text)
     {
         var reservation = ServiceMemory.OfProcess.Open("The schema");
-        var bytes = text.Length > FreeBytes ? (long)text.Length * BytesPerSchemaChar : 0;
+        var bytes = text.Length > MaxUnreservedBytes ? (long)text.Length * BytesPerSchemaChar : 0;
         GrowOrReject(reservation, bytes);
         return reservation;
     }
@@ -83,7 +83,7 @@ public sealed class RequestMemory : IDisposable
     {
         if (bytes > _largestItemBytes)
         {
-            Reserve((bytes - _largestItemBytes) * BytesPerByte);
+            Reserve((bytes - _largestItemBytes) * ReservedBytesPerBodyByte);
             _largestItemBytes = bytes;
         }
     }

@@ -52,7 +52,7 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
 
     private int ReserveForPiece(ReadOnlySpan<byte> piece)
     {
-        var minRequiredBytes = (announcedBytes ?? 0) * RequestMemory.BytesPerByte;
+        var minRequiredBytes = (announcedBytes ?? 0) * RequestMemory.ReservedBytesPerBodyByte;
         if (minRequiredBytes > memory.Budget.MaxBytes)
         {
             throw RequestMemory.CreateRejection(
@@ -63,10 +63,10 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
         // Estimate the number of JSON values, objects and arrays from the punctuation.
         long valueCount = piece.Count((byte)',');
         long containerCount = piece.Count((byte)'{') + piece.Count((byte)'[');
-        _unreservedBytes += ((long)piece.Length * RequestMemory.BytesPerByte)
+        _unreservedBytes += ((long)piece.Length * RequestMemory.ReservedBytesPerBodyByte)
             + (valueCount * BytesPerValue)
             + (containerCount * BytesPerContainer);
-        if (_readBytes > RequestMemory.FreeBytes)
+        if (_readBytes > RequestMemory.MaxUnreservedBytes)
         {
             memory.Reserve(_unreservedBytes);
             _unreservedBytes = 0;

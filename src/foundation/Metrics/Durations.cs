@@ -9,11 +9,11 @@ namespace Milena.Metrics;
 /// <remarks>The histogram has four buckets per power of two, so a quantile is at most 25% too high.</remarks>
 public sealed class Durations(TimeProvider time)
 {
-    private const int StepsInDoubling = 4;
-    private const int Doublings = 32;
+    private const int BucketsPerPowerOfTwo = 4;
+    private const int PowersOfTwo = 32;
 
     /// <summary>Includes an extra first bucket for durations of zero.</summary>
-    private const int Steps = 1 + (StepsInDoubling * Doublings);
+    private const int BucketCount = 1 + (BucketsPerPowerOfTwo * PowersOfTwo);
 
     /// <summary>
     /// A reading covers one to two such windows, provided that there is at least one reading per window.
@@ -21,20 +21,20 @@ public sealed class Durations(TimeProvider time)
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
     private readonly Lock _windowLock = new();
-    private readonly long[] _countsByStep = new long[Steps];
-    private long _ticks;
-    private long _startedAt = time.GetTimestamp();
+    private readonly long[] _bucketCounts = new long[BucketCount];
+    private long _totalTicks;
+    private long _windowStartedAt = time.GetTimestamp();
 
     /// <summary>The totals at the beginning of the current window, and of the window before it.</summary>
-    private (long[] Steps, long Ticks) _atWindow = (new long[Steps], 0);
-    private (long[] Steps, long Ticks) _atWindowBefore = (new long[Steps], 0);
+    private (long[] Steps, long Ticks) _totalsAtWindowStart = (new long[BucketCount], 0);
+    private (long[] Steps, long Ticks) _totalsAtPreviousWindowStart = (new long[BucketCount], 0);
 
     public void Add(TimeSpan took)
     {
-        Interlocked.Increment(ref _countsByStep[GetStep(took)]);
+        Interlocked.Increment(ref _bucketCounts[GetBucket(took)]);
         if (took.Ticks > 0)
         {
-            Interlocked.Add(ref _ticks, took.Ticks);
+            Interlocked.Add(ref _totalTicks, took.Ticks);
         }
     }
 
@@ -42,21 +42,21 @@ public sealed class Durations(TimeProvider time)
     {
         lock (_windowLock)
         {
-            long[] bucketCounts = [.. Enumerable.Range(0, Steps).Select(bucket => Interlocked.Read(ref _countsByStep[bucket]))];
-            var ticks = Interlocked.Read(ref _ticks);
-            if (time.GetElapsedTime(_startedAt) >= Window)
+            long[] bucketCounts = [.. Enumerable.Range(0, BucketCount).Select(bucket => Interlocked.Read(ref _bucketCounts[bucket]))];
+            var ticks = Interlocked.Read(ref _totalTicks);
+            if (time.GetElapsedTime(_windowStartedAt) >= Window)
             {
-                _startedAt = time.GetTimestamp();
-                _atWindowBefore = _atWindow;
-                _atWindow = (bucketCounts, ticks);
+                _windowStartedAt = time.GetTimestamp();
+                _totalsAtPreviousWindowStart = _totalsAtWindowStart;
+                _totalsAtWindowStart = (bucketCounts, ticks);
             }
 
-            long[] recentCounts = [.. bucketCounts.Zip(_atWindowBefore.Steps, (now, before) => now - before)];
-            return new Reading(bucketCounts.Sum(), ticks, recentCounts, ticks - _atWindowBefore.Ticks);
+            long[] recentCounts = [.. bucketCounts.Zip(_totalsAtPreviousWindowStart.Steps, (now, before) => now - before)];
+            return new Reading(bucketCounts.Sum(), ticks, recentCounts, ticks - _totalsAtPreviousWindowStart.Ticks);
         }
     }
 
-    private static int GetStep(TimeSpan duration)
+    private static int GetBucket(TimeSpan duration)
     {
         if (duration.Ticks <= 0)
         {
@@ -65,8 +65,8 @@ public sealed class Durations(TimeProvider time)
 
         var microseconds = (ulong)Math.Max(1, duration.Ticks / TimeSpan.TicksPerMicrosecond);
         var exponent = BitOperations.Log2(microseconds);
-        var subBucket = (int)(microseconds * StepsInDoubling >> exponent) - StepsInDoubling;
-        return Math.Min(1 + (exponent * StepsInDoubling) + subBucket, Steps - 1);
+        var subBucket = (int)(microseconds * BucketsPerPowerOfTwo >> exponent) - BucketsPerPowerOfTwo;
+        return Math.Min(1 + (exponent * BucketsPerPowerOfTwo) + subBucket, BucketCount - 1);
     }
 
     private static TimeSpan GetUpperBound(int bucket)
@@ -76,8 +76,8 @@ public sealed class Durations(TimeProvider time)
             return TimeSpan.Zero;
         }
 
-        var mantissa = 1 + ((bucket % StepsInDoubling) / (double)StepsInDoubling);
-        var exponent = bucket / StepsInDoubling;
+        var mantissa = 1 + ((bucket % BucketsPerPowerOfTwo) / (double)BucketsPerPowerOfTwo);
+        var exponent = bucket / BucketsPerPowerOfTwo;
         return TimeSpan.FromMicroseconds(Math.ScaleB(mantissa, exponent));
     }
 

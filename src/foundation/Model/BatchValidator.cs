@@ -19,7 +19,7 @@ public static class BatchValidator
     {
         public long MaxTimestamp;
         public int OffsetDeltaOfMaxTimestamp;
-        public bool InvalidTimestamp;
+        public bool HasInvalidTimestamp;
         public List<RecordError>? Errors;
 
         public void AddError(int index, string message)
@@ -207,12 +207,12 @@ public static class BatchValidator
                     continue;
                 }
 
-                walk.InvalidTimestamp = true;
+                walk.HasInvalidTimestamp = true;
                 walk.AddError(index, DescribeInvalidTimestamp(index, timestamp, isAhead: timestamp > latest, rules));
             }
             else if (claimsAppendTime)
             {
-                walk.InvalidTimestamp = true;
+                walk.HasInvalidTimestamp = true;
                 walk.AddError(index, "The batch is marked LogAppendTime, which only brokers may do. Send CreateTime.");
             }
         }
@@ -318,7 +318,7 @@ public static class BatchValidator
 
     private static BatchValidation Reject(in Walk walk)
     {
-        if (walk.InvalidTimestamp)
+        if (walk.HasInvalidTimestamp)
         {
             return new BatchValidation
             {

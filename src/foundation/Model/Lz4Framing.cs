@@ -34,7 +34,7 @@ internal static class Lz4Framing
     private const byte ContentSize = 0x08;
     private const byte ContentChecksum = 0x04;
     private const byte DictionaryId = 0x01;
-    private const uint StoredBlock = 0x80000000;
+    private const uint UncompressedBlockFlag = 0x80000000;
     private const byte BlockSize64Kib = 0x40;
     private const int BlockBytes = 64 * 1024;
     private const int DictionaryBytes = 64 * 1024;
@@ -71,7 +71,7 @@ internal static class Lz4Framing
             if (written <= 0 || written >= block.Length)
             {
                 block.CopyTo(free[sizeof(uint)..]);
-                BinaryPrimitives.WriteUInt32LittleEndian(free, (uint)block.Length | StoredBlock);
+                BinaryPrimitives.WriteUInt32LittleEndian(free, (uint)block.Length | UncompressedBlockFlag);
                 written = block.Length;
             }
             else
@@ -183,7 +183,7 @@ internal static class Lz4Framing
         PooledBytes output,
         int maxOutputBytes)
     {
-        var length = (int)(size & ~StoredBlock);
+        var length = (int)(size & ~UncompressedBlockFlag);
         var checksumBytes = (flags & BlockChecksum) != 0 ? sizeof(uint) : 0;
         if (length > maxBlock || length > input.Length - checksumBytes)
         {
@@ -197,7 +197,7 @@ internal static class Lz4Framing
         }
         input = input[(length + checksumBytes)..];
         var capacity = Math.Min(maxBlock, maxOutputBytes - output.Length);
-        if ((size & StoredBlock) != 0)
+        if ((size & UncompressedBlockFlag) != 0)
         {
             if (length > capacity)
             {

@@ -36,7 +36,7 @@ internal static class Schedules
 
     private static readonly string[] TimeFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", "yyyy-MM-dd'T'HH:mmzzz"];
 
-    public static bool IsTooFar(long dueMs, long nowMs) => dueMs > nowMs + (MaxDelayDays * DayMs);
+    public static bool ExceedsMaxDelay(long dueMs, long nowMs) => dueMs > nowMs + (MaxDelayDays * DayMs);
 
     /// <summary>Rounds up, so that no record is early by a fraction of a millisecond.</summary>
     public static long ToDueMs(DateTimeOffset time)

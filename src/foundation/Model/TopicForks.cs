@@ -16,7 +16,7 @@ namespace Milena.Model;
 internal sealed record TopicFork(long Id, ImmutableArray<long> StartOffsets)
 {
     /// <returns>0 for a partition that is not listed, such as one that was added after the cutover.</returns>
-    public long StartOf(int partition) => StartOffsets.ElementAtOrDefault(partition);
+    public long GetStartOffset(int partition) => StartOffsets.ElementAtOrDefault(partition);
 }
 
 /// <summary>

@@ -261,7 +261,7 @@ public abstract class Bucket : IDisposable
     /// </summary>
     private Task<T> ReadBodyAsync<T>(
         Download response, Func<CancellationToken, Task<T>> read, CancellationToken cancellation) =>
-        Deadline.WithinAsync(
+        Deadline.RunWithTimeoutAsync(
             read,
             _settings.RequestTimeout ?? _settings.AttemptTimeout,
             Math.Max(response.Length, 0),

@@ -46,7 +46,7 @@ public abstract record BucketSettings
     internal HttpClient CreateHttpClient() => HttpClientFactory.CreateClient(
         new HttpHandlerOptions
         {
-            ConnectTimeout = Deadline.ToConnect,
+            ConnectTimeout = Deadline.ConnectTimeout,
             KeepsCookies = false,
             Proxy = Proxy is null ? null : new WebProxy(Proxy) { Credentials = ProxyLogin },
         },

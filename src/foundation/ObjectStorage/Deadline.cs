@@ -3,7 +3,7 @@ namespace Milena.ObjectStorage;
 /// <summary>Applies timeouts to object store requests and translates their exceptions.</summary>
 internal static class Deadline
 {
-    public static readonly TimeSpan ToConnect = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Transfers slower than this time out.</summary>
     private const double MinBytesPerSecond = 50_000;
@@ -12,7 +12,7 @@ internal static class Deadline
     /// <param name="bytes">The maximum number of bytes that the request transfers.</param>
     /// <param name="where">Describes the bucket in error messages.</param>
     /// <param name="explain">Translates an exception, or returns null to let it propagate unchanged.</param>
-    public static async Task<T> WithinAsync<T>(
+    public static async Task<T> RunWithTimeoutAsync<T>(
         Func<CancellationToken, Task<T>> work,
         TimeSpan? least,
         long bytes,

@@ -25,7 +25,7 @@ public sealed class ObjectUpload : Stream
     /// Beyond this size, the buffer grows directly to <see cref="MinPartBytes"/>. Repeated doubling would leave an array
     /// of every intermediate size in the pool.
     /// </summary>
-    private const int SmallBytes = 256 << 10;
+    private const int MaxSmallBufferBytes = 256 << 10;
 
     private static readonly TimeSpan AbortTimeout = TimeSpan.FromSeconds(10);
 
@@ -66,7 +66,7 @@ public sealed class ObjectUpload : Stream
         if (_buffer.Length - _bufferedBytes < buffer.Length)
         {
             var size = Math.Min(Array.MaxLength, Math.Max(_bufferedBytes + (long)buffer.Length, _buffer.Length * 2L));
-            if (size > SmallBytes)
+            if (size > MaxSmallBufferBytes)
             {
                 size = Math.Max(size, MinPartBytes);
             }

@@ -43,7 +43,7 @@ internal static class CatalogEmitter
         code.Line(
             "/// <summary>Reads a request's body. Bytes behind it are passed over, as brokers do: librdkafka leaves some, "
                 + "in Metadata 13 for one.</summary>");
-        EmitSwitch(
+        EmitTryReadMethod(
             code,
             "TryReadRequest",
             "IRequestMessage",
@@ -51,7 +51,7 @@ internal static class CatalogEmitter
             "ref reader",
             "var reader = new ProtocolReader(body);");
         code.Line();
-        EmitSwitch(code, "TryReadResponse", "IResponseMessage", responses, "body");
+        EmitTryReadMethod(code, "TryReadResponse", "IResponseMessage", responses, "body");
         code.Line();
         EmitKeyOf(code, requests);
         code.Close();
@@ -78,7 +78,7 @@ internal static class CatalogEmitter
     /// What the messages are read from: the whole body, or a reader that <paramref name="prepare"/> creates, which may
     /// leave trailing bytes.
     /// </param>
-    private static void EmitSwitch(
+    private static void EmitTryReadMethod(
         CodeWriter code,
         string method,
         string type,

@@ -14,10 +14,10 @@ internal sealed class SpecChecker
 {
     private static readonly Regex NamePattern = new("^[A-Z][A-Za-z0-9]*$");
 
-    private static readonly string[] MembersOfMessages =
+    private static readonly string[] ReservedMessageMembers =
         ["ApiKey", "LowestVersion", "HighestVersion", "FirstFlexibleVersion", "TryRead", "Read", "Write"];
 
-    private static readonly string[] MembersOfStructs = ["MinBytes", "IsDefault", "Read", "Write"];
+    private static readonly string[] ReservedStructMembers = ["MinBytes", "IsDefault", "Read", "Write"];
 
     private readonly MessageSpec _message;
     private readonly Dictionary<string, FieldSpec> _structs = [];
@@ -47,10 +47,10 @@ internal sealed class SpecChecker
             _message.Line,
             $"{_message.Name} is flexible in no version or in all from one on, not in {_message.Flexible}");
         CollectStructs();
-        CheckFields(_message.Name, _message.Fields, MembersOfMessages);
+        CheckFields(_message.Name, _message.Fields, ReservedMessageMembers);
         foreach (var definition in _structs.Values)
         {
-            CheckFields(SpecParser.GetTypeName(definition), definition.Fields, MembersOfStructs);
+            CheckFields(SpecParser.GetTypeName(definition), definition.Fields, ReservedStructMembers);
         }
 
         if (_errors.Count == 0)

@@ -24,7 +24,7 @@ public sealed class SpecGenerator : IIncrementalGenerator
     public const string ClashesStep = "Clashes";
     public const string CatalogStep = "Catalog";
 
-    private static readonly DiagnosticDescriptor WrongSpec = new(
+    private static readonly DiagnosticDescriptor InvalidSpecDiagnostic = new(
         "MILENA001",
         "Wrong message spec",
         "{0}",
@@ -55,7 +55,7 @@ public sealed class SpecGenerator : IIncrementalGenerator
         {
             var position = new LinePosition(error.Line - 1, 0);
             var location = Location.Create(file.Path, default, new LinePositionSpan(position, position));
-            context.ReportDiagnostic(Diagnostic.Create(WrongSpec, location, error.Message));
+            context.ReportDiagnostic(Diagnostic.Create(InvalidSpecDiagnostic, location, error.Message));
         }
 
         if (errors.Count == 0)

@@ -7,8 +7,8 @@ namespace Milena.Settings;
 /// </summary>
 public static class BrokerSettingRules
 {
-    private const string PerAddress = "max.connections.per.ip";
-    private const string Overrides = "max.connections.per.ip.overrides";
+    private const string MaxConnectionsPerIp = "max.connections.per.ip";
+    private const string MaxConnectionsPerIpOverrides = "max.connections.per.ip.overrides";
 
     /// <summary>The sizes of Kafka's thread pools. One change may halve or double them at most.</summary>
     internal static IReadOnlyList<string> ThreadCounts { get; } =
@@ -47,8 +47,8 @@ public static class BrokerSettingRules
             "log.cleaner.dedupe.buffer.size"
                 when ParseNumber(value) <= ParseNumber(after("log.cleaner.threads")) << 20 =>
                 $"{name} must be more than 1 MiB for each of log.cleaner.threads.",
-            PerAddress or Overrides => CheckConnectionLimits(
-                ParseNumber(after(PerAddress)), SettingDefinition.SplitList(after(Overrides) ?? "")),
+            MaxConnectionsPerIp or MaxConnectionsPerIpOverrides => CheckConnectionLimits(
+                ParseNumber(after(MaxConnectionsPerIp)), SettingDefinition.SplitList(after(MaxConnectionsPerIpOverrides) ?? "")),
             _ => null,
         };
     }
@@ -95,14 +95,14 @@ public static class BrokerSettingRules
     {
         if (perAddress == 0 && overrides.Length == 0)
         {
-            return $"{PerAddress}=0 would keep all clients out. Name those that may connect in {Overrides}.";
+            return $"{MaxConnectionsPerIp}=0 would keep all clients out. Name those that may connect in {MaxConnectionsPerIpOverrides}.";
         }
 
         foreach (var pair in overrides)
         {
             if (pair.Split(':') is not [_, .., var count] || !int.TryParse(count, out _))
             {
-                return $"'{pair}' in {Overrides} is not HOST:COUNT.";
+                return $"'{pair}' in {MaxConnectionsPerIpOverrides} is not HOST:COUNT.";
             }
         }
 

@@ -71,6 +71,6 @@ internal static class ClientKeys
     ];
 
     /// <summary>Prepends a prefix to each name.</summary>
-    public static IEnumerable<string> Under(string prefix, IEnumerable<string> names) =>
+    public static IEnumerable<string> WithPrefix(string prefix, IEnumerable<string> names) =>
         names.Select(name => prefix + name);
 }

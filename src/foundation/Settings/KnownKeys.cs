@@ -26,14 +26,14 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     public static string Describe(string key, string? nearest, string noun = "setting")
     {
         var suggestion = nearest is null ? "" : $" The nearest known one is '{nearest}'.";
-        return $"Unknown {noun} '{Shown(key)}'.{suggestion}";
+        return $"Unknown {noun} '{FormatKeyForDisplay(key)}'.{suggestion}";
     }
 
     /// <summary>
     /// Truncates a key for display, to avoid revealing secrets. A syntax error in a file can make a value part of its
     /// key, or turn a line of a certificate into a key.
     /// </summary>
-    public static string Shown(string key)
+    public static string FormatKeyForDisplay(string key)
     {
         var start = key.Length - key.AsSpan().TrimStart().Length;
         var separator = key.AsSpan().Trim().IndexOfAny("=: \t\r\n");
@@ -69,7 +69,7 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
 
         if (WithoutEffect?.Has(key) == true)
         {
-            return $"The setting '{Shown(key)}' has no effect here.";
+            return $"The setting '{FormatKeyForDisplay(key)}' has no effect here.";
         }
 
         return Describe(key, Nearest(key));

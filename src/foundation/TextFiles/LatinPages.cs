@@ -16,7 +16,7 @@ internal static class LatinPages
     /// <summary>
     /// If Windows-1252 gives plausible words, another code page must fit at least this many more words to win.
     /// </summary>
-    private const int Margin = 3;
+    private const int WinningMargin = 3;
 
     private const int ImplausibleAccentRun = 5;
 
@@ -70,7 +70,7 @@ internal static class LatinPages
         var normalizedWords = westernWords.ConvertAll(
             word => word.Replace("õe", "oe", StringComparison.OrdinalIgnoreCase));
         var best = isMalformed ? null : Western;
-        var scoreToBeat = isMalformed ? 0 : CountFittingWords(normalizedWords, WesternAlphabets) + Margin - 1;
+        var scoreToBeat = isMalformed ? 0 : CountFittingWords(normalizedWords, WesternAlphabets) + WinningMargin - 1;
         foreach (var (page, alphabets) in CandidatePages)
         {
             var encoding = Encodings.Find(page)!;
@@ -78,7 +78,7 @@ internal static class LatinPages
             var allowedAlphabets = isMalformed ? [string.Concat(alphabets)] : alphabets;
             var score = CountFittingWords(decodedWords, allowedAlphabets);
             var differingWords = decodedWords.Where((word, i) => word != westernWords[i]).Count();
-            var canReplaceWestern = isMalformed || differingWords >= Margin;
+            var canReplaceWestern = isMalformed || differingWords >= WinningMargin;
             if (score > scoreToBeat && IsAtLeast90Percent(score, words.Count) && canReplaceWestern)
             {
                 best = encoding;

@@ -9,12 +9,12 @@ namespace Milena.TextFiles;
 /// </remarks>
 public static class TextFile
 {
-    internal const string Fix = "Save it as UTF-8.";
+    internal const string SaveAsUtf8Advice = "Save it as UTF-8.";
 
     /// <summary>Marks invalid bytes. A Unicode noncharacter is used, because U+FFFD can occur in valid text.</summary>
-    internal const char Invalid = '\uFDEF';
+    internal const char InvalidBytesMarker = '\uFDEF';
 
-    internal static readonly DecoderFallback Marking = new DecoderReplacementFallback(Invalid.ToString());
+    internal static readonly DecoderFallback MarkingFallback = new DecoderReplacementFallback(InvalidBytesMarker.ToString());
 
     /// <summary>Decodes Unicode, or else the code page that <see cref="EncodingGuess"/> finds.</summary>
     /// <param name="comments">
@@ -37,11 +37,11 @@ public static class TextFile
         }
         catch (EncodingException e)
         {
-            throw new EncodingException($"{e.Message} {Fix}", e);
+            throw new EncodingException($"{e.Message} {SaveAsUtf8Advice}", e);
         }
 
         var notice = guess.Notice
-            ?? throw new EncodingException($"Line {invalidLine} is not valid {guess.Encoding.WebName}. {Fix}");
+            ?? throw new EncodingException($"Line {invalidLine} is not valid {guess.Encoding.WebName}. {SaveAsUtf8Advice}");
         tell($"{notice}. If that is wrong, save it as UTF-8.");
         var preambleLength = Encodings.FindMarked(file)?.Preamble.Length ?? 0;
         return WithLineFeeds(guess.Encoding.GetString(file.AsSpan(preambleLength)));
@@ -65,7 +65,7 @@ public static class TextFile
         var text = DecodeUnicode(file, comments, out var invalidLine);
         if (invalidLine is not null)
         {
-            tell($"Line {invalidLine} is not in UTF-8. Its letters beyond ASCII are read as U+FFFD, also in a password. {Fix}");
+            tell($"Line {invalidLine} is not in UTF-8. Its letters beyond ASCII are read as U+FFFD, also in a password. {SaveAsUtf8Advice}");
         }
 
         return text;
@@ -76,17 +76,17 @@ public static class TextFile
     public static string DecodeUnicode(ReadOnlySpan<byte> file, Comments? comments, out int? invalidLine)
     {
         var encoding = Encodings.FindWide(file) ?? Encoding.UTF8;
-        var text = Encodings.WithFallback(encoding, Marking).GetString(file).TrimStart('\uFEFF');
-        if (!text.Contains(Invalid))
+        var text = Encodings.WithFallback(encoding, MarkingFallback).GetString(file).TrimStart('\uFEFF');
+        if (!text.Contains(InvalidBytesMarker))
         {
             invalidLine = null;
             return text;
         }
 
         var withoutComments = comments?.Blank(text) ?? text;
-        var position = withoutComments.IndexOf(Invalid);
+        var position = withoutComments.IndexOf(InvalidBytesMarker);
         invalidLine = position < 0 ? null : TextPlace.Of(text, position).Line;
-        return text.Replace(Invalid, '\uFFFD');
+        return text.Replace(InvalidBytesMarker, '\uFFFD');
     }
 
     /// <summary>

@@ -29,7 +29,7 @@ public sealed class UnicodeLines : TextReader
         }
 
         _reader = new StreamReader(
-            stream, Encodings.WithFallback(usual ?? Encoding.UTF8, TextFile.Marking), leaveOpen: true);
+            stream, Encodings.WithFallback(usual ?? Encoding.UTF8, TextFile.MarkingFallback), leaveOpen: true);
     }
 
     /// <summary>The number of the line that was read last, from 1.</summary>
@@ -65,17 +65,17 @@ public sealed class UnicodeLines : TextReader
         }
 
         Line++;
-        if (!line.Contains(TextFile.Invalid))
+        if (!line.Contains(TextFile.InvalidBytesMarker))
         {
             return line;
         }
 
         var withoutComments = _comments?.Blank(line) ?? line;
-        if (withoutComments.Contains(TextFile.Invalid))
+        if (withoutComments.Contains(TextFile.InvalidBytesMarker))
         {
-            throw new EncodingException($"Line {Line} is not in UTF-8. {TextFile.Fix}");
+            throw new EncodingException($"Line {Line} is not in UTF-8. {TextFile.SaveAsUtf8Advice}");
         }
 
-        return line.Replace(TextFile.Invalid, '\uFFFD');
+        return line.Replace(TextFile.InvalidBytesMarker, '\uFFFD');
     }
 }

@@ -15,7 +15,7 @@ namespace Milena.Wire;
 /// </remarks>
 public sealed class WireConnection : IBrokerConnection
 {
-    private const int ReceiveBytes = 64 * 1024;
+    private const int ReceiveBufferBytes = 64 * 1024;
 
     /// <summary>The first bytes of a TLS alert, with which a TLS server responds to plaintext.</summary>
     private const int TlsAlert = 0x1503;
@@ -288,7 +288,7 @@ public sealed class WireConnection : IBrokerConnection
     private async Task ReceiveAsync()
     {
         // Read through a reusable buffer, because most responses are small and one read may return several of them.
-        var buffer = new byte[ReceiveBytes];
+        var buffer = new byte[ReceiveBufferBytes];
         var start = 0;
         var end = 0;
         while (true)
@@ -323,7 +323,7 @@ public sealed class WireConnection : IBrokerConnection
     /// </summary>
     private async Task<byte[]> ReadFrameAsync(ReadOnlyMemory<byte> beginning, int length)
     {
-        var frame = BytePool.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
+        var frame = BytePool.Rent(Math.Min(length, Math.Max(ReceiveBufferBytes, beginning.Length)));
         beginning.CopyTo(frame);
         for (var filled = beginning.Length; filled < length;)
         {

@@ -174,7 +174,7 @@ public sealed class AzureBucket : Bucket
 
     private Task<T> RequestAsync<T>(
         Func<CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation) =>
-        Deadline.WithinAsync(request, _settings.RequestTimeout, bytes, Where, Explain, cancellation);
+        Deadline.RunWithTimeoutAsync(request, _settings.RequestTimeout, bytes, Where, Explain, cancellation);
 
     private (bool IsTemporary, string Advice) ClassifyError(RequestFailedException response) =>
         (response.ErrorCode, response.Status) switch

@@ -13,7 +13,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     /// <summary>All parts of an upload but the last are a multiple of this.</summary>
     private const int PartUnit = 256 << 10;
 
-    private const string BytesType = "application/octet-stream";
+    private const string BinaryMediaType = "application/octet-stream";
 
     private readonly string _bucket = settings.Bucket;
     private readonly string _server = settings.Url?.TrimEnd('/') ?? "https://storage.googleapis.com";
@@ -49,7 +49,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
     internal override async Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation)
     {
-        var metadata = new JsonObject { ["name"] = key, ["contentType"] = BytesType };
+        var metadata = new JsonObject { ["name"] = key, ["contentType"] = BinaryMediaType };
         using var response = await _store.RequestAsync(
             () => new HttpRequestMessage(HttpMethod.Post, $"{UploadsUrl}?uploadType=resumable")
             {
@@ -134,7 +134,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private static ByteArrayContent CreateContent(ArraySegment<byte> bytes) =>
         new(bytes.Array!, bytes.Offset, bytes.Count)
         {
-            Headers = { ContentType = new MediaTypeHeaderValue(BytesType) },
+            Headers = { ContentType = new MediaTypeHeaderValue(BinaryMediaType) },
         };
 
     private StoreException CreateProtocolError(string problem) =>

@@ -36,7 +36,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
     /// <inheritdoc cref="RequestAsync(Func{HttpRequestMessage}, long, CancellationToken)"/>
     public Task<HttpResponseMessage> RequestAsync(
         Func<HttpRequestMessage> request, HttpCompletionOption until, long bytes, CancellationToken cancellation) =>
-        Deadline.WithinAsync(
+        Deadline.RunWithTimeoutAsync(
             stop => SendWithRetriesAsync(request, until, stop),
             settings.RequestTimeout,
             bytes,
@@ -55,7 +55,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             {
                 // This call only translates errors. The caller applies one timeout to all attempts together.
                 return await Deadline
-                    .WithinAsync(
+                    .RunWithTimeoutAsync(
                         stop => SendAsync(createRequest, until, stop), least: null, bytes: 0, Where, TranslateError, cancellation)
                     .ConfigureAwait(false);
             }

@@ -20,7 +20,7 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
     /// <summary>True while no region is set and the store has not accepted one.</summary>
     private volatile bool _isRegionGuessed = settings.Region is null;
 
-    public string Where => _errors.Where(_region);
+    public string Where => _errors.DescribeBucket(_region);
 
     /// <param name="request">Makes a new request each time, because it is called again for another region.</param>
     /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
@@ -34,7 +34,7 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         {
             return await SendToRegionAsync(firstRegion).ConfigureAwait(false);
         }
-        catch (StoreException e) when (_errors.MayBeAboutRegion(e))
+        catch (StoreException e) when (_errors.MayBeCausedByWrongRegion(e))
         {
             reportedRegion = S3Errors.FindReportedRegion(e);
             if (reportedRegion is null && isRegionGuessed)
@@ -43,7 +43,7 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
                 {
                     return await SendToRegionAsync(FallbackRegion).ConfigureAwait(false);
                 }
-                catch (StoreException fallbackError) when (_errors.MayBeAboutRegion(fallbackError))
+                catch (StoreException fallbackError) when (_errors.MayBeCausedByWrongRegion(fallbackError))
                 {
                     // If this response names no region either, the first error is reported.
                     reportedRegion = S3Errors.FindReportedRegion(fallbackError);
@@ -98,8 +98,8 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
 
     private Task<T> RunWithDeadlineAsync<T>(
         Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation) =>
-        Deadline.WithinAsync(
-            work, settings.RequestTimeout, bytes, _errors.Where(region), e => _errors.Explain(region, e), cancellation);
+        Deadline.RunWithTimeoutAsync(
+            work, settings.RequestTimeout, bytes, _errors.DescribeBucket(region), e => _errors.TranslateError(region, e), cancellation);
 
     private AmazonS3Client GetOrCreateClient(string region)
     {
@@ -126,7 +126,7 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
             UseAccelerateEndpoint = settings.Accelerates,
             MaxErrorRetry = settings.Retries,
             ThrottleRetries = false,
-            ConnectTimeout = Deadline.ToConnect,
+            ConnectTimeout = Deadline.ConnectTimeout,
         };
         if (settings.AttemptTimeout is { } timeout)
         {

@@ -30,7 +30,7 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     /// Whether a wrong region may have caused the error. The region is part of the request signature. On Amazon S3, it
     /// also selects the endpoint, which a firewall may block.
     /// </summary>
-    public bool MayBeAboutRegion(StoreException error)
+    public bool MayBeCausedByWrongRegion(StoreException error)
     {
         var hasResponse = error.Status != 0;
         if (!hasResponse)
@@ -41,18 +41,18 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
         return (int)error.Status is 301 or 307 or 400 or 401 or 403 && !error.IsTemporary;
     }
 
-    public string Where(string region) =>
+    public string DescribeBucket(string region) =>
         $"the bucket '{settings.Bucket}' at {settings.Url ?? $"Amazon S3 in {region}"}";
 
     /// <returns>Null for errors that do not come from the store.</returns>
-    public IOException? Explain(string region, Exception error) => error switch
+    public IOException? TranslateError(string region, Exception error) => error switch
     {
         AmazonServiceException { ErrorCode: "NoSuchKey" } =>
-            new FileNotFoundException($"An object is missing in {Where(region)}.", error),
+            new FileNotFoundException($"An object is missing in {DescribeBucket(region)}.", error),
         AmazonServiceException { StatusCode: not 0 } response => CreateRejection(region, response),
         AmazonServiceException or HttpRequestException or IOException or TimeoutException
             or OperationCanceledException =>
-            StoreException.Unreachable(Where(region), error),
+            StoreException.Unreachable(DescribeBucket(region), error),
         AmazonClientException => CreateMissingCredentialsError(region, error),
         _ => null,
     };
@@ -62,7 +62,7 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
         var (isTemporary, advice) = ClassifyError(response);
         var reason = response.Message.TrimEnd('.');
         var message =
-            $"{Where(region)} responds with {(int)response.StatusCode} {response.ErrorCode}: {reason}.{advice}";
+            $"{DescribeBucket(region)} responds with {(int)response.StatusCode} {response.ErrorCode}: {reason}.{advice}";
         return new StoreException(message, isTemporary, response)
         {
             Status = response.StatusCode,
@@ -74,7 +74,7 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     {
         // Omit a multi-line message, which only lists every place that was searched for credentials.
         var detail = error.Message.Contains('\n', StringComparison.Ordinal) ? "" : $" ({error.Message})";
-        var message = $"{Where(region)} needs credentials, and none are found: {names.Credentials}.{detail}";
+        var message = $"{DescribeBucket(region)} needs credentials, and none are found: {names.Credentials}.{detail}";
         return new StoreException(message, isTemporary: false, error);
     }
 

@@ -13,13 +13,13 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
 
     private bool IsJoda => dialect == DateDialect.Joda;
 
-    private bool IsSimple => dialect == DateDialect.SimpleDateFormat;
+    private bool IsSimpleDateFormat => dialect == DateDialect.SimpleDateFormat;
 
     /// <summary>
     /// The Saturday that ends the week. In Java, this day determines the week year and week number. Joda-Time uses
     /// ISO 8601 weeks instead.
     /// </summary>
-    private DateTime WeekEnd
+    private DateTime LastDayOfWeek
     {
         get
         {
@@ -82,7 +82,7 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
         'e' or 'c' when count > 2 && !IsJoda => FormatDayOfWeek(count),
         'Q' or 'q' when count > 2 => FormatQuarter(GetNumericField('Q', 1), count),
         'a' => time.Hour < 12 ? "AM" : "PM",
-        'S' when !IsSimple => FormatFraction(count),
+        'S' when !IsSimpleDateFormat => FormatFraction(count),
         'V' => zone?.Id ?? "UTC",
         'z' => FormatZoneName(count),
         'O' or 'X' or 'Z' => FormatOffset(letter, count),
@@ -130,17 +130,17 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
 
     private long GetNumericField(char letter, int count) => letter switch
     {
-        'u' or 'e' when IsSimple || IsJoda => time.DayOfWeek == DayOfWeek.Sunday ? 7 : (int)time.DayOfWeek,
+        'u' or 'e' when IsSimpleDateFormat || IsJoda => time.DayOfWeek == DayOfWeek.Sunday ? 7 : (int)time.DayOfWeek,
         'y' or 'u' or 'Y' or 'x' when count == 2 => GetNumericField(letter, 4) % 100,
         'x' => ISOWeek.GetYear(time),
-        'Y' when !IsJoda => WeekEnd.Year,
+        'Y' when !IsJoda => LastDayOfWeek.Year,
         'y' or 'u' or 'Y' => time.Year,
         'C' => time.Year / 100,
         'Q' or 'q' => (time.Month + 2) / 3,
         'M' or 'L' => time.Month,
         'w' when IsJoda => ISOWeek.GetWeekOfYear(time),
         // Week of the year, week of the month, and occurrence of this weekday in the month.
-        'w' => ((WeekEnd.DayOfYear - 1) / 7) + 1,
+        'w' => ((LastDayOfWeek.DayOfYear - 1) / 7) + 1,
         'W' => ((time.Day - 1 + (int)time.AddDays(1 - time.Day).DayOfWeek) / 7) + 1,
         'F' => ((time.Day - 1) / 7) + 1,
         'D' => time.DayOfYear,
@@ -161,11 +161,11 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
     private string FormatOffset(char letter, int count)
     {
         var sign = offset < TimeSpan.Zero ? '-' : '+';
-        var showsMinutes = count > 1 || (offset.Minutes != 0 && !IsSimple);
+        var showsMinutes = count > 1 || (offset.Minutes != 0 && !IsSimpleDateFormat);
         return letter switch
         {
             'Z' when IsJoda && count > 1 => $"{sign}{offset:hh\\:mm}",
-            'Z' when IsSimple || count < 4 => $"{sign}{offset:hhmm}",
+            'Z' when IsSimpleDateFormat || count < 4 => $"{sign}{offset:hhmm}",
             'O' => FormatGmtOffset(sign, isFull: count == 4),
             'Z' when count == 4 => FormatGmtOffset(sign, isFull: true),
             'X' or 'Z' when offset == TimeSpan.Zero => "Z",

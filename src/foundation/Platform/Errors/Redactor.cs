@@ -21,7 +21,7 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     /// Shorter secrets are not replaced. They would match inside ordinary words, which garbles the message and lets a
     /// reader infer the secret.
     /// </summary>
-    private const int ShortestHidden = 4;
+    private const int MinSecretLength = 4;
 
     /// <summary>Sorted longest first, because one secret may contain another.</summary>
     private ImmutableArray<string> _knownSecrets = [];
@@ -65,7 +65,7 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     /// an embedded secret cannot be detected reliably.
     /// </summary>
     [return: NotNullIfNotNull(nameof(value))]
-    public static string? Shown(string name, string? value) => IsSecret(name, value) ? Hidden : value;
+    public static string? GetDisplayValue(string name, string? value) => IsSecret(name, value) ? Hidden : value;
 
     /// <summary>Registers a secret, the secrets embedded in it, and their URL-encoded and URL-decoded forms.</summary>
     public void Add(string? secret)
@@ -84,7 +84,7 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
                 part => new[] { part, part.Split('|')[0], part.Split('&')[0], part.Split(' ')[0], part.Trim('{', '}') })
             .Append(secret.Trim())
             .SelectMany(text => new[] { text, Uri.EscapeDataString(text), Uri.UnescapeDataString(text) })
-            .Where(text => text.Length >= ShortestHidden)
+            .Where(text => text.Length >= MinSecretLength)
             .ToList();
         ImmutableInterlocked.Update(
             ref _knownSecrets, known => [.. known.Union(found).OrderByDescending(text => text.Length)]);

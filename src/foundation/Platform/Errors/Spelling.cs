@@ -26,7 +26,7 @@ internal static class Spelling
         var names = known.ToList();
         var text = Normalize(typed);
         return FindMistyped(typed, names)
-            ?? FindClosestName(text, names.Where(name => Overlaps(text, Normalize(name))));
+            ?? FindClosestName(text, names.Where(name => IsPrefixOrWordSubset(text, Normalize(name))));
     }
 
     /// <summary>The name from which a text differs in at most a third of its letters, and at most three.</summary>
@@ -80,7 +80,7 @@ internal static class Spelling
         return Math.Abs(text.Length - name.Length) <= allowed && Distance(text, name) <= allowed;
     }
 
-    private static bool Overlaps(string text, string name)
+    private static bool IsPrefixOrWordSubset(string text, string name)
     {
         var (shorter, longer) = text.Length < name.Length ? (text, name) : (name, text);
         // A name much shorter than the text is an unlikely match. Skipping it also bounds the work for a long text.

@@ -7,19 +7,19 @@ namespace Milena.Platform;
 /// <remarks>
 /// .NET's shared pool keeps an array of each size for each thread, and dozens for each core, even while other
 /// allocations run out of memory. It is therefore used only for small arrays. Medium arrays have a pool that is limited
-/// to a fraction of the heap. Up to <see cref="MaxLarge"/> large arrays are held by weak references, so that the garbage
+/// to a fraction of the heap. Up to <see cref="MaxLargeArrays"/> large arrays are held by weak references, so that the garbage
 /// collector can reclaim them.
 /// </remarks>
 internal static class BytePool
 {
     private const int MaxSharedBytes = 16 << 10;
     private const int MaxMediumBytes = 1 << 20;
-    private const int MaxLarge = 32;
+    private const int MaxLargeArrays = 32;
 
     private static readonly MediumBuffers Medium = new(maxBytes: ServiceMemory.HeapBytes / 16, TimeProvider.System);
     private static readonly Lock Gate = new();
     private static readonly WeakReference<byte[]?>[] Large =
-        [.. Enumerable.Range(0, MaxLarge).Select(_ => new WeakReference<byte[]?>(null))];
+        [.. Enumerable.Range(0, MaxLargeArrays).Select(_ => new WeakReference<byte[]?>(null))];
 
     public static byte[] Rent(int minimumLength)
     {

@@ -64,7 +64,7 @@ public sealed record DropCause(
 
     /// <summary>Creates the cause for records that a reader skipped because they were no longer in the log.</summary>
     /// <returns>Null for a gap of one offset, which may be only the marker of a transaction.</returns>
-    internal static DropCause? OfSkip(string topic, int partition, long offset, long nextOffset)
+    internal static DropCause? ForSkippedOffsets(string topic, int partition, long offset, long nextOffset)
     {
         if (nextOffset - offset <= 1)
         {

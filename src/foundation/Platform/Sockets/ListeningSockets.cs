@@ -31,13 +31,13 @@ internal sealed class ListeningSockets : IDisposable
     private const int MaxPortAttempts = 20;
 
     private readonly Socket[] _sockets;
-    private readonly Task<Socket>?[] _accepts;
-    private int _turn;
+    private readonly Task<Socket>?[] _pendingAccepts;
+    private int _roundRobinOffset;
 
     private ListeningSockets(params Socket[] sockets)
     {
         _sockets = sockets;
-        _accepts = new Task<Socket>?[sockets.Length];
+        _pendingAccepts = new Task<Socket>?[sockets.Length];
         EndPoint = (IPEndPoint)sockets[0].LocalEndPoint!;
     }
 
@@ -96,16 +96,16 @@ internal sealed class ListeningSockets : IDisposable
     public async Task<Socket> AcceptAsync(CancellationToken cancellationToken)
     {
         // The sockets take turns at being first, so that a busy one cannot starve the other.
-        _turn = (_turn + 1) % _sockets.Length;
+        _roundRobinOffset = (_roundRobinOffset + 1) % _sockets.Length;
         var accepts = new Task<Socket>[_sockets.Length];
         for (var index = 0; index < _sockets.Length; index++)
         {
-            _accepts[index] ??= _sockets[index].AcceptAsync(cancellationToken).AsTask();
-            accepts[(index + _turn) % accepts.Length] = _accepts[index]!;
+            _pendingAccepts[index] ??= _sockets[index].AcceptAsync(cancellationToken).AsTask();
+            accepts[(index + _roundRobinOffset) % accepts.Length] = _pendingAccepts[index]!;
         }
 
         var accepted = await Task.WhenAny(accepts).ConfigureAwait(false);
-        _accepts[Array.IndexOf(_accepts, accepted)] = null;
+        _pendingAccepts[Array.IndexOf(_pendingAccepts, accepted)] = null;
         return await accepted.ConfigureAwait(false);
     }
 
@@ -120,7 +120,7 @@ internal sealed class ListeningSockets : IDisposable
             socket.Dispose();
         }
 
-        foreach (var accept in _accepts.OfType<Task<Socket>>())
+        foreach (var accept in _pendingAccepts.OfType<Task<Socket>>())
         {
             _ = accept.ContinueWith(
                 static ended =>

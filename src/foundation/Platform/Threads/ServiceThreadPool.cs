@@ -23,24 +23,24 @@ internal sealed class ServiceThreadPool : SynchronizationContext
     /// </summary>
     private const int MaxThreads = 8192;
 
-    private static readonly int Slots = Math.Max(4, Environment.ProcessorCount);
-    private static readonly TimeSpan LongWork = TimeSpan.FromMilliseconds(5);
+    private static readonly int SlotCount = Math.Max(4, Environment.ProcessorCount);
+    private static readonly TimeSpan LongRunningThreshold = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
     private readonly Lock _gate = new();
     private readonly Queue<Work> _queue = new();
-    private readonly List<Worker> _inSlots = new(Slots);
-    private readonly LinkedList<Worker> _idle = new();
-    private readonly AutoResetEvent _backlog = new(false);
+    private readonly List<Worker> _workersInSlots = new(SlotCount);
+    private readonly LinkedList<Worker> _idleWorkers = new();
+    private readonly AutoResetEvent _backlogSignal = new(false);
     private bool _isSupervising;
-    private int _threads;
+    private int _threadCount;
 
     /// <summary>The workers that have got a slot, and have not looked at the queue yet.</summary>
-    private int _waking;
+    private int _wakingWorkerCount;
 
     public ServiceThreadPool() => new Thread(Supervise) { IsBackground = true, Name = "milena.spawner" }.UnsafeStart();
 
-    private bool HasBacklog => _queue.Count > _waking;
+    private bool HasBacklog => _queue.Count > _wakingWorkerCount;
 
     public override SynchronizationContext CreateCopy() => this;
 
@@ -51,7 +51,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         lock (_gate)
         {
             _queue.Enqueue(work);
-            if (HasBacklog && _inSlots.Count < Slots && TakeIdleWorker() is { } worker)
+            if (HasBacklog && _workersInSlots.Count < SlotCount && TakeIdleWorker() is { } worker)
             {
                 GiveSlot(worker);
                 signal = worker.Signal;
@@ -59,7 +59,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             else if (HasBacklog && !_isSupervising)
             {
                 _isSupervising = true;
-                signal = _backlog;
+                signal = _backlogSignal;
             }
         }
 
@@ -69,13 +69,13 @@ internal sealed class ServiceThreadPool : SynchronizationContext
 
     private void Supervise()
     {
-        while (_backlog.WaitOne())
+        while (_backlogSignal.WaitOne())
         {
             while (ContinuesSupervising())
             {
                 if (!TryAddWorker())
                 {
-                    Thread.Sleep(LongWork);
+                    Thread.Sleep(LongRunningThreshold);
                 }
             }
         }
@@ -98,9 +98,9 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             Worker? idle;
             lock (_gate)
             {
-                _inSlots.RemoveAll(
-                    static worker => !worker.IsWaking && Stopwatch.GetElapsedTime(worker.BusySince) >= LongWork);
-                if (_inSlots.Count == Slots || (_idle.Count == 0 && _threads == MaxThreads))
+                _workersInSlots.RemoveAll(
+                    static worker => !worker.IsWaking && Stopwatch.GetElapsedTime(worker.BusySince) >= LongRunningThreshold);
+                if (_workersInSlots.Count == SlotCount || (_idleWorkers.Count == 0 && _threadCount == MaxThreads))
                 {
                     return false;
                 }
@@ -109,7 +109,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
                 if (idle is null)
                 {
                     added = new Worker();
-                    _threads++;
+                    _threadCount++;
                 }
 
                 GiveSlot(idle ?? added!);
@@ -118,7 +118,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             idle?.Signal.Set();
             if (added is not null)
             {
-                new Thread(Serve) { IsBackground = true, Name = ThreadName }.UnsafeStart(added);
+                new Thread(RunWorker) { IsBackground = true, Name = ThreadName }.UnsafeStart(added);
             }
 
             return true;
@@ -130,9 +130,9 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             {
                 if (added is not null)
                 {
-                    _inSlots.Remove(added);
-                    _waking--;
-                    _threads--;
+                    _workersInSlots.Remove(added);
+                    _wakingWorkerCount--;
+                    _threadCount--;
                 }
             }
 
@@ -143,10 +143,10 @@ internal sealed class ServiceThreadPool : SynchronizationContext
     /// <summary>Takes the most recently active worker, so that surplus workers reach their idle timeout and exit.</summary>
     private Worker? TakeIdleWorker()
     {
-        var worker = _idle.Last?.Value;
+        var worker = _idleWorkers.Last?.Value;
         if (worker is not null)
         {
-            _idle.RemoveLast();
+            _idleWorkers.RemoveLast();
         }
 
         return worker;
@@ -154,12 +154,12 @@ internal sealed class ServiceThreadPool : SynchronizationContext
 
     private void GiveSlot(Worker worker)
     {
-        _inSlots.Add(worker);
+        _workersInSlots.Add(worker);
         worker.IsWaking = true;
-        _waking++;
+        _wakingWorkerCount++;
     }
 
-    private void Serve(object? state)
+    private void RunWorker(object? state)
     {
         var worker = (Worker)state!;
         using var signal = worker.Signal;
@@ -187,18 +187,18 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         {
             if (worker.IsWaking)
             {
-                _waking--;
+                _wakingWorkerCount--;
                 worker.IsWaking = false;
             }
 
-            _inSlots.Remove(worker);
-            if (_inSlots.Count == Slots || !_queue.TryDequeue(out work))
+            _workersInSlots.Remove(worker);
+            if (_workersInSlots.Count == SlotCount || !_queue.TryDequeue(out work))
             {
-                _idle.AddLast(worker.Node);
+                _idleWorkers.AddLast(worker.Node);
                 return false;
             }
 
-            _inSlots.Add(worker);
+            _workersInSlots.Add(worker);
             worker.BusySince = Stopwatch.GetTimestamp();
         }
 
@@ -218,8 +218,8 @@ internal sealed class ServiceThreadPool : SynchronizationContext
             {
                 if (!worker.IsWaking)
                 {
-                    _idle.Remove(worker.Node);
-                    _threads--;
+                    _idleWorkers.Remove(worker.Node);
+                    _threadCount--;
                     return false;
                 }
             }

@@ -48,7 +48,7 @@ internal static class ServiceThreads
 
     /// <inheritdoc cref="Run(Func{Task}, CancellationToken)"/>
     public static Task Run(Action work, CancellationToken cancellation = default) =>
-        Task.Factory.StartNew(work, cancellation, SupervisedLoop.AsTaskRun, Scheduler);
+        Task.Factory.StartNew(work, cancellation, SupervisedLoop.TaskRunOptions, Scheduler);
 
     /// <summary>As <c>Task.Run</c>, on this scheduler.</summary>
     public static Task Run(this TaskScheduler scheduler, Func<Task> work, CancellationToken cancellation = default) =>
@@ -60,7 +60,7 @@ internal static class ServiceThreads
         Start(scheduler, work, cancellation).Unwrap();
 
     private static Task<T> Start<T>(TaskScheduler scheduler, Func<T> work, CancellationToken cancellation) =>
-        Task.Factory.StartNew(work, cancellation, SupervisedLoop.AsTaskRun, scheduler);
+        Task.Factory.StartNew(work, cancellation, SupervisedLoop.TaskRunOptions, scheduler);
 
     private sealed class PoolScheduler : TaskScheduler
     {

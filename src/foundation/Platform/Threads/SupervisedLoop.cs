@@ -17,7 +17,7 @@ namespace Milena.Platform;
 internal sealed record SupervisedLoop
 {
     /// <summary>The options with which a task on any scheduler behaves like one from <c>Task.Run</c>.</summary>
-    public const TaskCreationOptions AsTaskRun = TaskCreationOptions.DenyChildAttach
+    public const TaskCreationOptions TaskRunOptions = TaskCreationOptions.DenyChildAttach
         | TaskCreationOptions.HideScheduler;
 
     private SupervisedLoop()
@@ -26,7 +26,7 @@ internal sealed record SupervisedLoop
 
     private Action<Exception, TimeSpan>? Log { get; init; }
 
-    private Func<Exception, bool> IsFinal { get; init; } = _ => false;
+    private Func<Exception, bool> IsFatal { get; init; } = _ => false;
 
     private Action<Exception>? NotifyOwner { get; init; }
 
@@ -45,11 +45,11 @@ internal sealed record SupervisedLoop
     /// <summary>A loop that ends at its first failure, because its work cannot be repeated or skipped.</summary>
     /// <param name="tellOwner">Gets the failure. It logs it or fails whatever waits for the loop.</param>
     public static SupervisedLoop Ends(Action<Exception> tellOwner) =>
-        new() { IsFinal = _ => true, NotifyOwner = tellOwner };
+        new() { IsFatal = _ => true, NotifyOwner = tellOwner };
 
     /// <summary>Makes some failures end the loop. They are passed to the owner and are not logged.</summary>
     public SupervisedLoop Unless(Func<Exception, bool> isFinal, Action<Exception> tellOwner) =>
-        this with { IsFinal = isFinal, NotifyOwner = tellOwner };
+        this with { IsFatal = isFinal, NotifyOwner = tellOwner };
 
     /// <summary>
     /// Sets an exponential backoff from <paramref name="first"/> up to <paramref name="longest"/>. The backoff resets
@@ -107,7 +107,7 @@ internal sealed record SupervisedLoop
             }.Start();
             return loop;
         }
-        catch (OutOfMemoryException noThread) when (!IsFinal(noThread))
+        catch (OutOfMemoryException noThread) when (!IsFatal(noThread))
         {
             // .NET reports a failure to start a thread as out of memory.
             Log!(noThread, MaxBackoff);
@@ -131,7 +131,7 @@ internal sealed record SupervisedLoop
             return body();
         }
 
-        return Task.Factory.StartNew(body, CancellationToken.None, AsTaskRun, Scheduler).Unwrap();
+        return Task.Factory.StartNew(body, CancellationToken.None, TaskRunOptions, Scheduler).Unwrap();
     }
 
     private void Run(Action body, CancellationToken stopping)
@@ -169,7 +169,7 @@ internal sealed record SupervisedLoop
             return false;
         }
 
-        if (IsFinal(error))
+        if (IsFatal(error))
         {
             NotifyOwner!(error);
             return false;

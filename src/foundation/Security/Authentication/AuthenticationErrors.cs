@@ -7,7 +7,7 @@ internal static class AuthenticationErrors
     private const string OldLibrdkafkaAdvice =
         "librdkafka is too old for SCRAM: update it to 2.6.1 or later, or use sasl.mechanism=PLAIN";
 
-    public static ExchangeStep AfterTheEnd { get; } =
+    public static ExchangeStep ExchangeAlreadyFinished { get; } =
         new ExchangeStep.Rejected(
             "the client continued after its authentication was over", "Authentication is already over.");
 
@@ -21,7 +21,7 @@ internal static class AuthenticationErrors
     public static ExchangeStep.Rejected Malformed(string rule) =>
         new($"malformed message: {rule}", $"Authentication failed: {rule}.");
 
-    public static ExchangeStep.Rejected ActsAsAnother(string user, string actAs) => new(
+    public static ExchangeStep.Rejected ImpersonationDenied(string user, string actAs) => new(
         $"user '{SanitizeForLog(user)}' asked to act as '{SanitizeForLog(actAs)}'",
         "Authentication failed: a client cannot act as another user than the authenticated one.");
 

@@ -67,7 +67,7 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
         {
             if (_isFinished)
             {
-                return AuthenticationErrors.AfterTheEnd;
+                return AuthenticationErrors.ExchangeAlreadyFinished;
             }
 
             _isFinished = true;
@@ -86,7 +86,7 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
 
             if (actAs is not null && actAs != principal.Name)
             {
-                return AuthenticationErrors.ActsAsAnother(principal.Name, actAs);
+                return AuthenticationErrors.ImpersonationDenied(principal.Name, actAs);
             }
 
             return new ExchangeStep.Accepted(principal, ValidUntil: result.ValidUntil);

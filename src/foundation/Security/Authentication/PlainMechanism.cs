@@ -53,7 +53,7 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
         {
             if (_isFinished)
             {
-                return AuthenticationErrors.AfterTheEnd;
+                return AuthenticationErrors.ExchangeAlreadyFinished;
             }
 
             _isFinished = true;
@@ -65,7 +65,7 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
 
             if (!ServiceLogins.IsValidActAs(user, actAs))
             {
-                return AuthenticationErrors.ActsAsAnother(user, actAs);
+                return AuthenticationErrors.ImpersonationDenied(user, actAs);
             }
 
             if (!await passwords.VerifyAsync(user, password, cancellation).ConfigureAwait(false))

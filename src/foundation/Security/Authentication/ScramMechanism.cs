@@ -52,7 +52,7 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
         {
             if (_isFinished)
             {
-                return new(AuthenticationErrors.AfterTheEnd);
+                return new(AuthenticationErrors.ExchangeAlreadyFinished);
             }
 
             var step = _clientFirst is null
@@ -85,7 +85,7 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
             var impersonatesWithToken = first.IsOfToken && first.ActAs.Length > 0;
             if (!ServiceLogins.IsValidActAs(first.User, first.ActAs) || impersonatesWithToken)
             {
-                return AuthenticationErrors.ActsAsAnother(first.User, first.ActAs);
+                return AuthenticationErrors.ImpersonationDenied(first.User, first.ActAs);
             }
 
             _clientFirst = first;

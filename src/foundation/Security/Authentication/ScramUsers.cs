@@ -23,7 +23,7 @@ public interface IScramCredentials
 /// </remarks>
 public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
 {
-    private readonly byte[] _keyWithoutUsers = RandomNumberGenerator.GetBytes(32);
+    private readonly byte[] _fallbackDecoyKey = RandomNumberGenerator.GetBytes(32);
 
     public ScramHash Hash => hash;
 
@@ -38,7 +38,7 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
     private ScramCredential CreateDecoyCredential(string user)
     {
         var template = credentials.First;
-        var key = template is null ? _keyWithoutUsers : template.ServerKey.Span;
+        var key = template is null ? _fallbackDecoyKey : template.ServerKey.Span;
         var seed = hash.Hmac(key, Encoding.UTF8.GetBytes("salt of " + user));
         var salt = seed.AsMemory(0, Math.Clamp(template?.Salt.Length ?? 16, 1, seed.Length));
         return new ScramCredential(

@@ -43,7 +43,7 @@ public sealed class ServiceLogins(
             return new ExchangeStep.Accepted(target, last) { Host = host };
         }
 
-        return AuthenticationErrors.ActsAsAnother(user, actAs);
+        return AuthenticationErrors.ImpersonationDenied(user, actAs);
     }
 
     /// <remarks>

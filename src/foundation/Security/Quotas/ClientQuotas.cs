@@ -41,7 +41,7 @@ public sealed class ClientQuotas(
     public TimeSpan Sample { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The current number of buckets.</summary>
-    internal int Buckets => Volatile.Read(ref _bucketCount);
+    internal int BucketCount => Volatile.Read(ref _bucketCount);
 
     /// <summary>Counts a client's usage.</summary>
     /// <param name="key">One of <see cref="QuotaKeys"/>.</param>

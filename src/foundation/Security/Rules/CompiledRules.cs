@@ -81,7 +81,7 @@ internal sealed class CompiledRules
         var ruleSets = groups.Select(_byGroup.GetValueOrDefault)
             .Prepend(_wildcardUserRules)
             .Prepend(_byPrincipal.GetValueOrDefault(principal));
-        var names = ruleSets.SelectMany(rules => rules?[(int)type]?.Examples ?? []);
+        var names = ruleSets.SelectMany(rules => rules?[(int)type]?.SampleNames ?? []);
 
         // Test one sample name per rule with a full decision, because a deny rule for the same name or for a shorter
         // prefix overrides an allow rule.

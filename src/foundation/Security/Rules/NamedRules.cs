@@ -4,7 +4,7 @@ namespace Milena.Security.Rules;
 internal sealed class NamedRules
 {
     /// <summary>A name that no resource has, because names cannot contain this character.</summary>
-    public const string Unnamed = "\u0001";
+    public const string ImpossibleName = "\u0001";
 
     private readonly HostRules? _forAllNames;
     private readonly Dictionary<string, HostRules> _byName;
@@ -38,7 +38,7 @@ internal sealed class NamedRules
     /// One example name for each literal or prefix rule: the literal name, or the prefix extended to a name that is in
     /// no rule.
     /// </summary>
-    public IEnumerable<string> Examples => _byName.Keys.Concat(_prefixes.Select(prefix => prefix + Unnamed));
+    public IEnumerable<string> SampleNames => _byName.Keys.Concat(_prefixes.Select(prefix => prefix + ImpossibleName));
 
     public bool HasAny(string name) =>
         _forAllNames is not null || _byName.ContainsKey(name) || FindLongestPrefix(name) >= 0;

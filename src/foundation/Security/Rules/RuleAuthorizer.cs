@@ -47,7 +47,7 @@ public sealed class RuleAuthorizer(
     /// opens resources without a rule.
     /// </remarks>
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
-        IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed))
+        IsAllowed(principal, host, operation, new Resource(type, NamedRules.ImpossibleName))
         || CurrentRules.IsAllowedSomewhere(principal, host, operation, type);
 
     internal bool IsSuperUser(Principal principal)

@@ -15,7 +15,7 @@ public sealed record RuleFilter(
     sbyte Permission)
 {
     private const sbyte Any = 1;
-    private const sbyte InForce = 2;
+    private const sbyte MatchPatternType = 2;
 
     /// <returns>An error message, or null if the filter is valid.</returns>
     public string? Check()
@@ -25,7 +25,7 @@ public sealed record RuleFilter(
             return $"No resource has the type {ResourceType}.";
         }
 
-        if (Pattern is not (Any or InForce) && !Enum.IsDefined((RulePattern)Pattern))
+        if (Pattern is not (Any or MatchPatternType) && !Enum.IsDefined((RulePattern)Pattern))
         {
             return $"No ACL has the pattern type {Pattern}.";
         }
@@ -50,7 +50,7 @@ public sealed record RuleFilter(
         && (Permission == Any || Permission == (sbyte)rule.Permission)
         && (Principal is null || Principal == rule.Principal)
         && (Host is null || Host == rule.Host)
-        && (Pattern is Any or InForce || Pattern == (sbyte)rule.Pattern)
+        && (Pattern is Any or MatchPatternType || Pattern == (sbyte)rule.Pattern)
         && (ResourceName is null || MatchesName(rule));
 
     private bool MatchesName(AccessRule rule)
@@ -60,7 +60,7 @@ public sealed record RuleFilter(
             return true;
         }
 
-        if (Pattern != InForce)
+        if (Pattern != MatchPatternType)
         {
             return false;
         }

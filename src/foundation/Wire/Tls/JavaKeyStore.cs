@@ -37,7 +37,7 @@ internal ref struct JavaKeyStore
     private const int DigestBytes = 20;
     private const string KeyProtectionOid = "1.3.6.1.4.1.42.2.17.1.1";
 
-    private ReadOnlySpan<byte> _rest;
+    private ReadOnlySpan<byte> _remaining;
 
     public static bool HasJksHeader(ReadOnlySpan<byte> content) =>
         content.Length > HeaderBytes + DigestBytes && BinaryPrimitives.ReadUInt32BigEndian(content) == Magic;
@@ -57,7 +57,7 @@ internal ref struct JavaKeyStore
             }
         }
 
-        var reader = new JavaKeyStore { _rest = body[sizeof(uint)..] };
+        var reader = new JavaKeyStore { _remaining = body[sizeof(uint)..] };
         var version = reader.ReadUInt32();
         var hasTypes = version == 2;
         X509Certificate2? identity = null;
@@ -159,13 +159,13 @@ internal ref struct JavaKeyStore
 
     private ReadOnlySpan<byte> ReadBytes(uint count)
     {
-        if (count > _rest.Length)
+        if (count > _remaining.Length)
         {
             throw new FormatException("it ends too early");
         }
 
-        var bytes = _rest[..(int)count];
-        _rest = _rest[(int)count..];
+        var bytes = _remaining[..(int)count];
+        _remaining = _remaining[(int)count..];
         return bytes;
     }
 }
