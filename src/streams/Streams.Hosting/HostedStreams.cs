@@ -46,7 +46,7 @@ internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
         Application = new StreamsApplication(
             builder.Build(), client, applicationId, options.Streams, _hostStarted.Task)
         {
-            GivenUp = _shutdownDeadline.Token,
+            ShutdownDeadline = _shutdownDeadline.Token,
         };
     }
 

@@ -55,7 +55,7 @@ public static class StreamsServices
                 options.Streams = configure is null ? defaults : configure(defaults);
             })));
         services.AddOptions<MilenaStreamsOptions>(applicationId)
-            .Validate(options => Check(applicationId, options.Streams))
+            .Validate(options => ValidateOrThrow(applicationId, options.Streams))
             .ValidateOnStart();
         services.AddKeyedSingleton(applicationId, (provider, _) => new HostedStreams(applicationId, build, provider));
         services.AddKeyedSingleton(
@@ -135,11 +135,11 @@ public static class StreamsServices
         return services.GetRequiredKeyedService<StreamsApplication>(id);
     }
 
-    private static bool Check(string applicationId, StreamsOptions options)
+    private static bool ValidateOrThrow(string applicationId, StreamsOptions options)
     {
         try
         {
-            options.Check();
+            options.Validate();
             return true;
         }
         catch (ArgumentException e)

@@ -14,7 +14,7 @@ public sealed class TopologyTestDriver : IDisposable
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, Queue<WrittenRecord>> _outputByTopic = [];
-    private readonly Dictionary<string, long> _offsets = [];
+    private readonly Dictionary<string, long> _lastOffsetByTopic = [];
     private readonly SingleInstanceOutput _output = new(keepsChangelogs: true);
     private readonly TestClock _clock;
     private readonly SerdeSource _serdes;
@@ -200,9 +200,9 @@ public sealed class TopologyTestDriver : IDisposable
     private void DeliverToTasks(WrittenRecord record)
     {
         var partition = new TopicPartition(record.Topic, 0);
-        _offsets[record.Topic] = _offsets.GetValueOrDefault(record.Topic, -1) + 1;
+        _lastOffsetByTopic[record.Topic] = _lastOffsetByTopic.GetValueOrDefault(record.Topic, -1) + 1;
         var consumed = new ConsumedRecord<byte[], byte[]>(
-            record.Topic, 0, _offsets[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs),
+            record.Topic, 0, _lastOffsetByTopic[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs),
             record.Key,
             record.Value, record.Headers);
         foreach (var task in new[] { _globalTask, _task }.Where(task => task.Reads(record.Topic)))

@@ -24,7 +24,7 @@ public sealed record AsyncCalls
     /// <summary>Decides whether an error is retried; null to retry all errors.</summary>
     public Func<Exception, bool>? RetryIf { get; init; }
 
-    internal void Check()
+    internal void Validate()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(Limit, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxPending, 1);

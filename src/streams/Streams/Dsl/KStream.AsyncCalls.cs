@@ -61,7 +61,7 @@ public sealed partial class KStream<TKey, TValue>
         string? name)
     {
         var options = calls ?? new AsyncCalls();
-        options.Check();
+        options.Validate();
         return AddProcessor(
             _builder.ResolveName(name, "KSTREAM-ASYNC-"),
             () => new AsyncStep<TKey, TValue, TNewKey, TNewValue>(call, options, Keys));

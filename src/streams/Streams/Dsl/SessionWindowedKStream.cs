@@ -78,7 +78,7 @@ public sealed class SessionWindowedKStream<TKey, TValue>
         var aggregation = new SessionAggregation<TKey, TValue, TResult>(view, storeName, _emit, initial, add, merge);
         return _group.BuildTable(
             _builder.ResolveName(name, prefix),
-            SessionStores.Describe(storeName, _windows, keys, values, store, _emit),
+            SessionStores.DefineSessionStore(storeName, _windows, keys, values, store, _emit),
             () => new SessionAggregate<TKey, TValue, TResult>(aggregation, _windows),
             view,
             new SessionWindowedSerde<TKey>(keys),

@@ -58,7 +58,7 @@ public sealed class SessionWindowedCoGroupedKStream<TKey, TResult>
         var (keys, values) = _group.ResolveSerdes(store);
         var view = new SessionView<TKey, TResult>(storeName);
         return _group.Build(
-            SessionStores.Describe(storeName, _windows, keys, values, store, EmitStrategy.OnWindowUpdate),
+            SessionStores.DefineSessionStore(storeName, _windows, keys, values, store, EmitStrategy.OnWindowUpdate),
             new SessionCoGroupSteps<TKey, TResult>(view, storeName, initial, merge, _windows),
             view,
             new SessionWindowedSerde<TKey>(keys),

@@ -16,7 +16,7 @@ internal sealed partial class DroppedRecords(
     /// <summary>A result within a foreign-key join that a later result replaces. No input is lost by it.</summary>
     public const string Superseded = "the entry has changed since it asked for its partner";
 
-    public const string NoTime = "its time is before 1970";
+    public const string NegativeTimestamp = "its time is before 1970";
 
     /// <summary>An entry of an inner foreign-key join that refers to nothing, and so has no result.</summary>
     public const string NoForeignKey = "it has no foreign key";

@@ -30,13 +30,13 @@ internal sealed class ErrorHandling(
     Func<FailedRecord, ErrorResponse> onUnprocessed,
     Action<FailedRecord> sendDeadLetter)
 {
-    public static ErrorHandling Fails { get; } = new(_ => ErrorResponse.Fail, _ => ErrorResponse.Fail, _ => { });
+    public static ErrorHandling AlwaysFail { get; } = new(_ => ErrorResponse.Fail, _ => ErrorResponse.Fail, _ => { });
 
     /// <returns>False if the task has to stop.</returns>
-    public bool SkipUnreadable(FailedRecord failed) => TrySkipRecord(onUnreadable, failed);
+    public bool TrySkipUnreadable(FailedRecord failed) => TrySkipRecord(onUnreadable, failed);
 
     /// <returns>False if the task has to stop.</returns>
-    public bool SkipUnprocessed(FailedRecord failed) => TrySkipRecord(onUnprocessed, failed);
+    public bool TrySkipUnprocessed(FailedRecord failed) => TrySkipRecord(onUnprocessed, failed);
 
     private bool TrySkipRecord(Func<FailedRecord, ErrorResponse> decide, FailedRecord failed)
     {

@@ -32,41 +32,41 @@ internal abstract class PartitionQueue(TopicPartition partition)
     public abstract long HeadTimestampMs { get; }
 
     /// <summary>The offset of the next record.</summary>
-    public long HeadOffset => Next.Peek().Offset;
+    public long HeadOffset => HeadQueue.Peek().Offset;
 
     /// <summary>
     /// The offset of the last record that was given to the steps, even if they failed; null before the first.
     /// </summary>
-    public long? TakenOffset { get; protected set; }
+    public long? LastAttemptedOffset { get; protected set; }
 
     /// <summary>The progress of the last attempt that failed on this partition; null if none has failed.</summary>
-    public FailedAttempt? Retried { get; set; }
+    public FailedAttempt? LastFailedAttempt { get; set; }
 
     /// <summary>The offset after the last record that the task has processed; null before the first.</summary>
-    public long? DoneOffset { get; protected set; }
+    public long? ProcessedEndOffset { get; protected set; }
 
     /// <summary>The leader epoch of the last processed record.</summary>
-    public int DoneEpoch { get; protected set; } = -1;
+    public int ProcessedLeaderEpoch { get; protected set; } = -1;
 
     /// <summary>The highest timestamp of the processed records; -1 before the first record.</summary>
-    public long DoneTimeMs { get; protected set; } = -1;
+    public long MaxProcessedTimeMs { get; protected set; } = -1;
 
     /// <summary>The latest time of all records that were decoded.</summary>
-    protected long LatestMs { get; set; } = -1;
+    protected long MaxDecodedTimeMs { get; set; } = -1;
 
     /// <summary>The queue that has the next record.</summary>
-    protected Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> Next =>
+    protected Queue<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> HeadQueue =>
         _owned.Count > 0 ? _owned : _borrowed;
 
     /// <summary>Restores the partition time that another task had reached.</summary>
     public void Restore(long timeMs)
     {
-        DoneTimeMs = Math.Max(DoneTimeMs, timeMs);
-        LatestMs = Math.Max(LatestMs, timeMs);
+        MaxProcessedTimeMs = Math.Max(MaxProcessedTimeMs, timeMs);
+        MaxDecodedTimeMs = Math.Max(MaxDecodedTimeMs, timeMs);
     }
 
     /// <summary>Marks all offsets below this one as processed.</summary>
-    public void BeginAt(long offset) => DoneOffset = offset;
+    public void BeginAt(long offset) => ProcessedEndOffset = offset;
 
     public void Add(ConsumedRecord<byte[], byte[]> record)
     {
@@ -129,7 +129,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             if (!_hasHead)
             {
-                _head = DecodeRecord(Next.Peek());
+                _head = DecodeRecord(HeadQueue.Peek());
                 _hasHead = true;
             }
 
@@ -140,16 +140,16 @@ internal sealed class PartitionQueue<TKey, TValue>(
     public override void Process()
     {
         var (record, error, origin) = Head;
-        var raw = Next.Dequeue();
+        var raw = HeadQueue.Dequeue();
         _head = default;
         _hasHead = false;
         context.SetBorrowedRecord(raw);
         context.Source = (Partition, raw.Offset);
-        TakenOffset = raw.Offset;
+        LastAttemptedOffset = raw.Offset;
         if (error is not null)
         {
             var failed = new FailedRecord(context.CurrentRecord!, error) { IsOfKey = _isKeyUnreadable };
-            if (!errors.SkipUnreadable(failed))
+            if (!errors.TrySkipUnreadable(failed))
             {
                 throw new StreamsException(
                     $"The record of {Partition} at offset {raw.Offset} cannot be read: {error.Message}", error);
@@ -159,7 +159,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
         }
         else if (record.TimestampMs < 0)
         {
-            context.Drop(DroppedRecords.NoTime);
+            context.Drop(DroppedRecords.NegativeTimestamp);
         }
         else
         {
@@ -167,7 +167,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
             context.StreamTimeMs = Math.Max(context.StreamTimeMs, record.TimestampMs);
             if (origin is { } header)
             {
-                var limitMs = Math.Min(header.LimitMs, context.Calls.FirstHeldMs);
+                var limitMs = Math.Min(header.LimitMs, context.Calls.EarliestPendingTimeMs);
                 context.Watermarks.WriterMs = Watermark!.Observe(header.Writer, Math.Min(record.TimestampMs, limitMs));
             }
 
@@ -175,9 +175,9 @@ internal sealed class PartitionQueue<TKey, TValue>(
             context.Watermarks.WriterMs = -1;
         }
 
-        DoneOffset = raw.Offset + 1;
-        DoneEpoch = raw.LeaderEpoch;
-        DoneTimeMs = Math.Max(DoneTimeMs, record.TimestampMs);
+        ProcessedEndOffset = raw.Offset + 1;
+        ProcessedLeaderEpoch = raw.LeaderEpoch;
+        MaxProcessedTimeMs = Math.Max(MaxProcessedTimeMs, record.TimestampMs);
     }
 
     private void ForwardToSource(in Record<TKey, TValue> record)
@@ -209,7 +209,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
             decoded = new Record<TKey, TValue>(key, value, record.Timestamp.ToUnixTimeMilliseconds(), headers);
             if (extractTimestamp is not null)
             {
-                var timestamp = extractTimestamp(decoded, DateTimeOffset.FromUnixTimeMilliseconds(LatestMs));
+                var timestamp = extractTimestamp(decoded, DateTimeOffset.FromUnixTimeMilliseconds(MaxDecodedTimeMs));
                 decoded = new Record<TKey, TValue>(
                     decoded.MaybeKey, decoded.MaybeValue, timestamp.ToUnixTimeMilliseconds(), decoded.Headers);
             }
@@ -218,11 +218,11 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             // Keep the error, so that earlier records of other partitions are processed first. It is handled when this
             // record's turn comes.
-            var placeholder = new Record<TKey, TValue>(default, default, Math.Max(0, LatestMs), []);
+            var placeholder = new Record<TKey, TValue>(default, default, Math.Max(0, MaxDecodedTimeMs), []);
             return new Decoded(placeholder, Error: e, Origin: null);
         }
 
-        LatestMs = Math.Max(LatestMs, decoded.TimestampMs);
+        MaxDecodedTimeMs = Math.Max(MaxDecodedTimeMs, decoded.TimestampMs);
         return new Decoded(decoded, Error: null, origin);
     }
 

@@ -71,7 +71,7 @@ internal sealed class Punctuations(TimeProvider time)
     {
         var hasCalled = false;
         foreach (var entry in _entries.Where(
-            entry => entry.By == timeKind && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))
+            entry => entry.TimeKind == timeKind && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))
         {
             // The next call is more than one interval away, so the clock must have been set back. Move the call back by
             // whole intervals until it is at most one interval away.
@@ -79,7 +79,7 @@ internal sealed class Punctuations(TimeProvider time)
         }
 
         var dueEntries = _entries
-            .Where(entry => entry.By == timeKind && entry.NextMs <= nowMs && nowMs >= 0)
+            .Where(entry => entry.TimeKind == timeKind && entry.NextMs <= nowMs && nowMs >= 0)
             .OrderBy(entry => entry.NextMs)
             .ToList();
         foreach (var entry in dueEntries)
@@ -108,7 +108,7 @@ internal sealed class Punctuations(TimeProvider time)
     private sealed class Entry(
         PunctuationTime timeKind, long intervalMs, Action<DateTimeOffset> action, List<Entry> schedule) : IDisposable
     {
-        public PunctuationTime By => timeKind;
+        public PunctuationTime TimeKind => timeKind;
 
         public long IntervalMs => intervalMs;
 

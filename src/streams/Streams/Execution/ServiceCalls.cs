@@ -10,7 +10,7 @@ namespace Milena.Streams;
 /// <remarks>
 /// A task that has reached the limit of a step takes no records until a call has ended:
 /// <see cref="StreamTask.Process"/> returns false, and <see cref="Ended"/> says when to call it again. Only the task's
-/// thread uses this class, except for <see cref="End"/>.
+/// thread uses this class, except for <see cref="OnCallEnded"/>.
 /// </remarks>
 internal sealed class ServiceCalls
 {
@@ -25,24 +25,24 @@ internal sealed class ServiceCalls
     public event Action? Ended;
 
     /// <summary>Whether a step can take no more records.</summary>
-    public bool AreTooMany => _fullSteps.Count > 0;
+    public bool IsAnyStepFull => _fullSteps.Count > 0;
 
     /// <summary>
     /// Whether any call's result is still unhandled, including calls caused by scheduled actions or buffered updates.
     /// </summary>
-    public bool AreUnfinished => _unfinishedCount > 0;
+    public bool HasUnfinishedCalls => _unfinishedCount > 0;
 
     /// <summary>
     /// Whether an unfinished call could be lost: if the task wrote its stores now and later restarted at the call's
     /// record, it would not make that call again.
     /// </summary>
-    public bool AreUnrepeatable => _unrepeatableCount > 0;
+    public bool HasUnrepeatableCalls => _unrepeatableCount > 0;
 
     /// <summary>
     /// The time of the earliest record that waits for a call, and whose results are therefore still to come;
     /// <see cref="long.MaxValue"/> if there is none.
     /// </summary>
-    public long FirstHeldMs
+    public long EarliestPendingTimeMs
     {
         get
         {
@@ -64,7 +64,7 @@ internal sealed class ServiceCalls
     /// call.
     /// </summary>
     /// <param name="isBehindState">Whether a step with a store comes before the call.</param>
-    public Call Hold(TaskContext context, bool isBehindState)
+    public Call HoldCurrentRecord(TaskContext context, bool isBehindState)
     {
         var call = new Call(context.CurrentRecord, context.Source, context.RecordTimeMs)
         {
@@ -106,7 +106,7 @@ internal sealed class ServiceCalls
         }
     }
 
-    public void Begin()
+    public void OnCallStarted()
     {
         lock (_completedCalls)
         {
@@ -115,7 +115,7 @@ internal sealed class ServiceCalls
     }
 
     /// <summary>Queues the continuation of a finished call for the task's thread.</summary>
-    public void End(Call call, Action continuation)
+    public void OnCallEnded(Call call, Action continuation)
     {
         lock (_completedCalls)
         {

@@ -22,7 +22,7 @@ internal sealed class StreamTask
     private readonly ErrorHandling _errors;
 
     /// <summary>True if some steps buffer changes, but the task must emit its results after each record.</summary>
-    private readonly bool _flushesAtOnce;
+    private readonly bool _flushesAfterEachRecord;
 
     /// <summary>The watermark limit that was last passed to the steps.</summary>
     private long _limitMs = -1;
@@ -54,12 +54,12 @@ internal sealed class StreamTask
         foreach (var (definition, node) in nodes)
         {
             node.Name = definition.Name;
-            node.IsBehindState = stepsAfterStores.Contains(definition);
+            node.HasUpstreamStore = stepsAfterStores.Contains(definition);
             definition.Children.ForEach(child => node.Attach(nodes[child]));
             _nodes.Add(node);
         }
 
-        _flushesAtOnce = !context.HoldsUpdates && _nodes.Exists(node => node.HoldsChanges);
+        _flushesAfterEachRecord = !context.HoldsUpdates && _nodes.Exists(node => node.HoldsChanges);
         _sources = nodes.Where(node => node.Key is SourceDefinition)
             .ToDictionary(node => (SourceDefinition)node.Key, node => node.Value);
     }
@@ -103,7 +103,7 @@ internal sealed class StreamTask
     /// a record that waits for a service call.
     /// </summary>
     public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Positions => _queues.Values
-        .Where(queue => queue.DoneOffset is not null)
+        .Where(queue => queue.ProcessedEndOffset is not null)
         .Select(queue => KeyValuePair.Create(queue.Partition, GetOffsetToCommit(queue)));
 
     /// <summary>Called once, after the stores were restored.</summary>
@@ -164,7 +164,7 @@ internal sealed class StreamTask
     public bool Process()
     {
         var hasCompletedCalls = CompleteCalls();
-        if (Context.Calls.AreTooMany)
+        if (Context.Calls.IsAnyStepFull)
         {
             return hasCompletedCalls;
         }
@@ -172,7 +172,7 @@ internal sealed class StreamTask
         var next = FindNext();
         next?.Process();
         var hasEmitted = false;
-        if (_flushesAtOnce)
+        if (_flushesAfterEachRecord)
         {
             hasEmitted = EmitHeldUpdates();
         }
@@ -255,9 +255,9 @@ internal sealed class StreamTask
     /// </param>
     public void Close(Action? saveStores = null)
     {
-        var writtenBeforeClose = _changelogs.Sum(changelog => changelog.Written);
+        var writtenBeforeClose = _changelogs.Sum(changelog => changelog.WrittenRecordCount);
         _nodes.ForEach(node => node.Close());
-        if (!HasChanges && writtenBeforeClose == _changelogs.Sum(changelog => changelog.Written))
+        if (!HasChanges && writtenBeforeClose == _changelogs.Sum(changelog => changelog.WrittenRecordCount))
         {
             saveStores?.Invoke();
         }
@@ -303,12 +303,12 @@ internal sealed class StreamTask
     {
         if (Context.Calls.GetFirstPendingOffset(queue.Partition) is { } pendingOffset)
         {
-            var partitionTimeMs = Math.Min(queue.DoneTimeMs, Context.Calls.FirstHeldMs);
+            var partitionTimeMs = Math.Min(queue.MaxProcessedTimeMs, Context.Calls.EarliestPendingTimeMs);
             return new CommittedOffset(pendingOffset, TaskTimes.Write(Context, partitionTimeMs));
         }
 
         return new CommittedOffset(
-            queue.DoneOffset!.Value, TaskTimes.Write(Context, queue.DoneTimeMs), queue.DoneEpoch);
+            queue.ProcessedEndOffset!.Value, TaskTimes.Write(Context, queue.MaxProcessedTimeMs), queue.ProcessedLeaderEpoch);
     }
 
     /// <returns>Whether any step has forwarded an update.</returns>
@@ -347,7 +347,7 @@ internal sealed class StreamTask
             // Use a placeholder as the current record, so that a failing result can be skipped as if a record had
             // closed its window. Its dead letter has no key or value.
             var partition = timedQueue.Partition;
-            var offset = timedQueue.DoneOffset ?? 0;
+            var offset = timedQueue.ProcessedEndOffset ?? 0;
             var time = DateTimeOffset.FromUnixTimeMilliseconds(_limitMs);
             var placeholder =
                 new ConsumedRecord<byte[], byte[]>(partition.Topic, partition.Partition, offset, time, null, null, []);
@@ -394,7 +394,7 @@ internal sealed class StreamTask
     }
 
     private long GetProcessedEndOffset(PartitionQueue queue) =>
-        Context.Calls.GetFirstPendingOffset(queue.Partition) ?? queue.DoneOffset ?? 0;
+        Context.Calls.GetFirstPendingOffset(queue.Partition) ?? queue.ProcessedEndOffset ?? 0;
 
     private SourceDefinition? FindSource(string topic) =>
         _sources.Keys.FirstOrDefault(source => source.Reads(topic, _names));

@@ -117,7 +117,7 @@ internal sealed class TaskContext(
     public Watermarks Watermarks { get; init; } = new([]);
 
     /// <summary>Decides about records whose processing fails. The task sets it.</summary>
-    public ErrorHandling Errors { get; set; } = ErrorHandling.Fails;
+    public ErrorHandling Errors { get; set; } = ErrorHandling.AlwaysFail;
 
     /// <summary>
     /// Skips work that has failed, if the error handler allows it. Steps call it for buffered records, so that the
@@ -126,7 +126,7 @@ internal sealed class TaskContext(
     /// <exception cref="StreamsException">The task has to stop.</exception>
     public void SkipOrThrow(Exception error)
     {
-        if (CurrentRecord is null || !Errors.SkipUnprocessed(new FailedRecord(CurrentRecord, error)))
+        if (CurrentRecord is null || !Errors.TrySkipUnprocessed(new FailedRecord(CurrentRecord, error)))
         {
             throw new StreamsException(
                 $"The record of {Source?.Partition} at offset {Source?.Offset} cannot be processed: {error.Message}",

@@ -105,7 +105,7 @@ internal static class TaskTimes
     }
 
     private static IEnumerable<string> FormatWriterTimes(Watermark watermark) =>
-        watermark.Ahead.Select(
+        watermark.WritersAhead.Select(
             writer => FormatEntry($"{watermark.Topic.Number}.{writer.Key}{SentSuffix}", writer.Value));
 
     private static void RestoreWriterTime(string topicAndWriter, long timeMs, Watermarks watermarks)

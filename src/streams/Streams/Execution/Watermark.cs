@@ -15,7 +15,7 @@ internal sealed record HeldBack(long DoneOffset, long LatestMs);
 /// <summary>The time that the slowest writer of one partition of a <see cref="TimedTopic"/> has reached.</summary>
 /// <remarks>
 /// Each record reports the time of its writer. For writers that send no records, because they have no input or nothing
-/// for this partition, <see cref="Update"/> reports the time. That method, <see cref="Held"/> and
+/// for this partition, <see cref="AddReport"/> reports the time. That method, <see cref="HeldBackProgress"/> and
 /// <see cref="AwaitsLookahead"/> are thread-safe; all else is for the task's thread.
 /// </remarks>
 internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
@@ -50,7 +50,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     public long NextMs { get; private set; } = -1;
 
     /// <summary>The task's progress while the watermark is behind the task's stream time; otherwise null.</summary>
-    public HeldBack? Held => _heldBack;
+    public HeldBack? HeldBackProgress => _heldBack;
 
     /// <summary>
     /// Whether a lookahead is running, which scans the timestamps of a large backlog of unread records. The task should
@@ -63,7 +63,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     }
 
     /// <summary>The writers that are ahead of the watermark, with the highest timestamps of their records.</summary>
-    public IEnumerable<KeyValuePair<int, long>> Ahead => _latestRecordMsByWriter.Where(writer => writer.Value > TimeMs);
+    public IEnumerable<KeyValuePair<int, long>> WritersAhead => _latestRecordMsByWriter.Where(writer => writer.Value > TimeMs);
 
     /// <summary>Restores the committed watermark.</summary>
     public void Restore(long timeMs)
@@ -88,7 +88,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
         return writerTimeMs;
     }
 
-    public void Update(WriterTimes report)
+    public void AddReport(WriterTimes report)
     {
         lock (_reports)
         {

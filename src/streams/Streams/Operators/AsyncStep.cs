@@ -36,7 +36,7 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
             key = bytes.Span.ToArray();
         }
 
-        var entry = new Entry(record, key, _context.Calls.Hold(_context, IsBehindState));
+        var entry = new Entry(record, key, _context.Calls.HoldCurrentRecord(_context, HasUpstreamStore));
         if (key is null)
         {
             _ready.Enqueue(entry);
@@ -74,12 +74,12 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     private void StartCall(Entry entry)
     {
         var cancellation = _closing.Token;
-        _context.Calls.Begin();
+        _context.Calls.OnCallStarted();
         // Run the whole call on the thread pool, even the part before its first await, so that it cannot block the
         // task's other records.
         Task.Run(() => CallWithTimeoutAsync(entry.Record, cancellation), CancellationToken.None)
             .ContinueWith(
-                ended => _context.Calls.End(entry.Call, () => HandleCallResult(entry, ended)), CancellationToken.None,
+                ended => _context.Calls.OnCallEnded(entry.Call, () => HandleCallResult(entry, ended)), CancellationToken.None,
                 TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 

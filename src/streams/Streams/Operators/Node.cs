@@ -9,7 +9,7 @@ internal abstract class Node
     /// Whether an upstream step of the task has a store. If so, reprocessing the same input may send this step
     /// different records.
     /// </summary>
-    public bool IsBehindState { get; set; }
+    public bool HasUpstreamStore { get; set; }
 
     /// <summary>Whether the step calls a service asynchronously, and forwards the result later.</summary>
     public virtual bool MakesCalls => false;

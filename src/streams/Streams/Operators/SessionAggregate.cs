@@ -23,7 +23,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
     private readonly long _closesAfterMs = Milliseconds.Of(windows.ClosesAfter);
     private SessionStore<TKey, TResult> _store = null!;
     private TaskContext _context = null!;
-    private long _latestMs = -1;
+    private long _maxTimestampMs = -1;
     private long _expiredBeforeMs;
 
     /// <summary>Sessions that end before this time have been emitted as closed ones.</summary>
@@ -33,7 +33,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
     {
         _store = context.Store<SessionStore<TKey, TResult>>(aggregation.Store);
         _context = context;
-        _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
+        _maxTimestampMs = context.StepTimes.Restore(Name, () => _maxTimestampMs);
         _expiredBeforeMs = _store.GetExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         _emittedUntilMs = context.EmittedUntilMs.GetValueOrDefault(aggregation.Store);
     }
@@ -46,9 +46,9 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
             return;
         }
 
-        _latestMs = Math.Max(_latestMs, record.TimestampMs);
+        _maxTimestampMs = Math.Max(_maxTimestampMs, record.TimestampMs);
         CloseDueSessions(_context.Watermarks.LimitMs, record.Headers);
-        var closedUntilMs = Math.Min(_latestMs, _context.Watermarks.LateLimitMs) - _closesAfterMs;
+        var closedUntilMs = Math.Min(_maxTimestampMs, _context.Watermarks.LateLimitMs) - _closesAfterMs;
         AddToSession(record, closedUntilMs);
     }
 
@@ -56,7 +56,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(
 
     private void CloseDueSessions(long limitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var closedUntilMs = Math.Min(_latestMs, limitMs) - _closesAfterMs;
+        var closedUntilMs = Math.Min(_maxTimestampMs, limitMs) - _closesAfterMs;
         // Emit before the store's limit is raised, because the store then removes expired sessions.
         if (aggregation.Emit == EmitStrategy.OnWindowClose && closedUntilMs > _emittedUntilMs)
         {

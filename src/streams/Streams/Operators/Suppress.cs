@@ -10,7 +10,7 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
     private readonly long _maxBytes = config.MaxBytes ?? long.MaxValue;
     private SuppressBuffer<TKey, TValue> _buffer = null!;
     private TaskContext _context = null!;
-    private long _latestMs = -1;
+    private long _maxTimestampMs = -1;
 
     private bool IsFull => _buffer.Count > _maxRecords || _buffer.SizeBytes > _maxBytes;
 
@@ -18,12 +18,12 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
     {
         _buffer = context.Store<SuppressBuffer<TKey, TValue>>(store);
         _context = context;
-        _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
+        _maxTimestampMs = context.StepTimes.Restore(Name, () => _maxTimestampMs);
     }
 
     public override void Receive(in Record<TKey, Change<TValue>> record)
     {
-        _latestMs = Math.Max(_latestMs, record.TimestampMs);
+        _maxTimestampMs = Math.Max(_maxTimestampMs, record.TimestampMs);
         var waitsFromMs = suppressed.UntilClose ? ((IWindowed)record.Key!).Window.EndMs : record.TimestampMs;
         _buffer.Put(waitsFromMs, record);
         CloseDue(_context.Watermarks.LimitMs);
@@ -31,7 +31,7 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
 
     public override void CloseDue(long limitMs)
     {
-        var nowMs = suppressed.UntilClose ? Math.Min(_latestMs, limitMs) : _latestMs;
+        var nowMs = suppressed.UntilClose ? Math.Min(_maxTimestampMs, limitMs) : _maxTimestampMs;
         while (_buffer.FirstTimeMs <= nowMs - waitMs)
         {
             EmitOldestEntry();
@@ -40,7 +40,7 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
         // Do not enforce the size limits while the oldest entry is due and only a slower upstream task delays it. The
         // limits are sized for live processing. When old data is read, the buffer must hold all windows that the
         // slowest upstream task has not yet passed.
-        while (IsFull && _buffer.FirstTimeMs > _latestMs - waitMs)
+        while (IsFull && _buffer.FirstTimeMs > _maxTimestampMs - waitMs)
         {
             if (config.WhenFull == BufferFullStrategy.ShutDown)
             {

@@ -16,7 +16,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
     WindowedAggregation<TKey, TValue, TResult> aggregation, long sizeMs, long graceMs)
     : Operator<TKey, TValue, Windowed<TKey>, Change<TResult>>
 {
-    private long _latestMs = -1;
+    private long _maxTimestampMs = -1;
     private long _expiredBeforeMs;
 
     /// <summary>The final results of all windows that start at or before this time have been emitted.</summary>
@@ -30,13 +30,13 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
     protected long SizeMs => sizeMs;
 
     /// <summary>Windows that end before this time are closed for the current record.</summary>
-    protected long ClosedUntilMs => Math.Min(_latestMs, Context.Watermarks.LateLimitMs) - graceMs;
+    protected long ClosedUntilMs => Math.Min(_maxTimestampMs, Context.Watermarks.LateLimitMs) - graceMs;
 
     public override void Open(TaskContext context)
     {
         Store = context.Store<WindowStore<TKey, TResult>>(aggregation.Store);
         Context = context;
-        _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
+        _maxTimestampMs = context.StepTimes.Restore(Name, () => _maxTimestampMs);
         _expiredBeforeMs = Store.GetExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         if (context.EmittedUntilMs.TryGetValue(aggregation.Store, out var closedUntilMs))
         {
@@ -51,7 +51,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
             return;
         }
 
-        _latestMs = Math.Max(_latestMs, record.TimestampMs);
+        _maxTimestampMs = Math.Max(_maxTimestampMs, record.TimestampMs);
         CloseDueWindows(Context.Watermarks.LimitMs, record.Headers);
         Add(record);
     }
@@ -99,7 +99,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(
         if (aggregation.Emit == EmitStrategy.OnWindowClose)
         {
             // Emit before the store's limit is raised, because the store then removes expired windows.
-            EmitClosedWindows(Math.Min(_latestMs, limitMs) - graceMs, headers);
+            EmitClosedWindows(Math.Min(_maxTimestampMs, limitMs) - graceMs, headers);
         }
 
         Store.SetExpiryLimit(limitMs);

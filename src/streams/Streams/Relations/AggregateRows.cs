@@ -36,25 +36,25 @@ internal sealed class AggregateRows<T, TState, TResult>(
         Store.CachedBytes += CachedBytesPerStoredByte * stored.Length;
         var length = stored.Length;
         var rows = StateBytes.ReadNumber(ref stored);
-        var group = new Group(prefix, values) { StoredLength = length, Rows = rows, State = _states.Read(stored) };
+        var group = new Group(prefix, values) { StoredLength = length, RowCount = rows, State = _states.Read(stored) };
         group.Emitted = new Maybe<TResult>(aggregator.Result(group.State, values));
         return group;
     }
 
     protected override void Apply(Group group, T row, long count)
     {
-        if (group.Rows + count < 0)
+        if (group.RowCount + count < 0)
         {
             throw RelationStore.CreateMissingRowError();
         }
 
-        group.Rows += count;
+        group.RowCount += count;
         group.State = aggregator.Add(group.State, row, count, group.Values);
     }
 
     protected override void Save(Group group)
     {
-        var result = group.Rows > 0 ? new Maybe<TResult>(aggregator.Result(group.State, group.Values)) : default;
+        var result = group.RowCount > 0 ? new Maybe<TResult>(aggregator.Result(group.State, group.Values)) : default;
         group.Values.Save();
         if (result.Has)
         {
@@ -74,7 +74,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
         value.ResetWrittenCount();
         // An append-only relation does not need the row count. Storing a constant avoids a write when only the count
         // has changed.
-        var rowCount = isAppendOnly ? 1 : group.Rows;
+        var rowCount = isAppendOnly ? 1 : group.RowCount;
         StateBytes.WriteNumber(value, rowCount);
         _states.WriteTo(group.State, value);
 
@@ -127,7 +127,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
 
         public required TState State { get; set; }
 
-        public long Rows { get; set; }
+        public long RowCount { get; set; }
 
         /// <summary>The last result that was sent downstream.</summary>
         public Maybe<TResult> Emitted { get; set; }

@@ -117,10 +117,10 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
             matchCount += partner.Count;
             if (other.Side.CountsMatches)
             {
-                var wasMatched = partner.Matches > 0;
-                partner.Matches += count;
+                var wasMatched = partner.MatchCount > 0;
+                partner.MatchCount += count;
                 other.Tree.MarkChanged(partner);
-                var isMatched = partner.Matches > 0;
+                var isMatched = partner.MatchCount > 0;
                 if (wasMatched != isMatched)
                 {
                     // The partner has gained its first match or lost its last: retract its result and emit the new one.
@@ -137,7 +137,7 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
 
         if (own.Side.CountsMatches)
         {
-            stored.Matches = matchCount;
+            stored.MatchCount = matchCount;
             EmitOneSidedResult(own.Side, row, matchCount > 0, count);
         }
     }

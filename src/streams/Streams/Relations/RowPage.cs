@@ -13,7 +13,7 @@ internal sealed class StoredRow<T>(byte[] bytes)
     public long Count { get; set; }
 
     /// <summary>For a join: how many rows of the other side match it.</summary>
-    public long Matches { get; set; }
+    public long MatchCount { get; set; }
 
     /// <summary>For window functions: the values that were emitted with its copies.</summary>
     public byte[] Emitted { get; set; } = [];
@@ -43,7 +43,7 @@ internal sealed class RowPage<T>(long id)
 
     public bool IsInner { get; set; }
 
-    public long LastId { get; set; }
+    public long LastAllocatedId { get; set; }
 
     /// <summary>Change this list only through the page's methods, which update <see cref="RowBytes"/>.</summary>
     public List<StoredRow<T>> Rows { get; } = [];
@@ -60,13 +60,13 @@ internal sealed class RowPage<T>(long id)
     {
         var page = new RowPage<T>(id) { StoredLength = bytes.Length };
         page.IsInner = StateBytes.ReadNumber(ref bytes) == 1;
-        page.LastId = StateBytes.ReadNumber(ref bytes);
+        page.LastAllocatedId = StateBytes.ReadNumber(ref bytes);
         while (!bytes.IsEmpty)
         {
             page.Insert(page.Rows.Count, new StoredRow<T>(StateBytes.ReadBytes(ref bytes).ToArray())
             {
                 Count = StateBytes.ReadNumber(ref bytes),
-                Matches = StateBytes.ReadNumber(ref bytes),
+                MatchCount = StateBytes.ReadNumber(ref bytes),
                 Emitted = StateBytes.ReadBytes(ref bytes).ToArray(),
             });
         }
@@ -102,12 +102,12 @@ internal sealed class RowPage<T>(long id)
     public void Write(ArrayBufferWriter<byte> destination)
     {
         StateBytes.WriteNumber(destination, IsInner ? 1 : 0);
-        StateBytes.WriteNumber(destination, LastId);
+        StateBytes.WriteNumber(destination, LastAllocatedId);
         foreach (var row in Rows)
         {
             StateBytes.WriteBytes(destination, row.Bytes);
             StateBytes.WriteNumber(destination, row.Count);
-            StateBytes.WriteNumber(destination, row.Matches);
+            StateBytes.WriteNumber(destination, row.MatchCount);
             StateBytes.WriteBytes(destination, row.Emitted);
         }
     }

@@ -35,7 +35,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private Dictionary<long, RowPage<T>>? _cachedPages;
 
     /// <summary>Whether scans cache all pages. Needed if rows of several scans are changed afterwards.</summary>
-    public bool CachesAll { get; init; }
+    public bool CachesAllPages { get; init; }
 
     private RowPage<T> Root => _root ??= ReadPage(RootId) ?? new RowPage<T>(RootId);
 
@@ -219,8 +219,8 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
     private RowPage<T> MoveRowsToNewPage(RowPage<T> source, int firstIndex)
     {
-        Root.LastId++;
-        var page = new RowPage<T>(Root.LastId) { IsInner = source.IsInner };
+        Root.LastAllocatedId++;
+        var page = new RowPage<T>(Root.LastAllocatedId) { IsInner = source.IsInner };
         source.MoveRowsTo(page, firstIndex);
         MarkChanged(Root);
         MarkChanged(page);
@@ -267,7 +267,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             }
 
             var isCacheFull = _cachedPages is { Count: >= MaxScannedPages };
-            var child = GetPage(page.Rows[index].Count, caches: CachesAll || !isCacheFull);
+            var child = GetPage(page.Rows[index].Count, caches: CachesAllPages || !isCacheFull);
             foreach (var row in ScanSubtree(child, bound, isReverse))
             {
                 yield return row;

@@ -35,7 +35,7 @@ internal sealed class TopRows<T, TResult>(
 
     protected override Group Load(byte[] prefix, T first)
     {
-        var tree = new RowTree<T>(Store, prefix, slot: 0, _rows, rule.Order) { CachesAll = true };
+        var tree = new RowTree<T>(Store, prefix, slot: 0, _rows, rule.Order) { CachesAllPages = true };
         var emitted = RankTopRows(tree, out var isFull);
         var lastRow = isFull && emitted.Count > 0 ? emitted[^1].Row : null;
         return new Group(tree, emitted, lastRow);

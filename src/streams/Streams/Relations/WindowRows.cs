@@ -21,7 +21,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
     private readonly ArrayBufferWriter<byte> _valuesBuffer = new();
 
     protected override Group Load(byte[] prefix, T first) =>
-        new(new RowTree<T>(Store, prefix, slot: 0, _rows, window.Order) { CachesAll = true }, Changed: []);
+        new(new RowTree<T>(Store, prefix, slot: 0, _rows, window.Order) { CachesAllPages = true }, Changed: []);
 
     protected override void Apply(Group group, T row, long count)
     {

@@ -33,7 +33,7 @@ internal sealed class ApplicationSetup(
     public StreamsOptions Options => options;
 
     /// <summary>The consumer options for the source topics of streams and tables.</summary>
-    public ConsumerOptions Reading { get; } = options.ExactlyOnce
+    public ConsumerOptions SourceConsumerOptions { get; } = options.ExactlyOnce
         ? options.Consumer with { ReadCommitted = true }
         : options.Consumer;
 
@@ -41,7 +41,7 @@ internal sealed class ApplicationSetup(
     /// How changelogs are read. Always read-committed, because another instance may already use transactions while this
     /// one does not.
     /// </summary>
-    public ConsumerOptions ReadingStores { get; } = new() { MaxBatchRecords = 200, ReadCommitted = true };
+    public ConsumerOptions ChangelogConsumerOptions { get; } = new() { MaxBatchRecords = 200, ReadCommitted = true };
 
     public TopicNames Names { get; } = topology.CreateTopicNames(applicationId);
 

@@ -13,7 +13,7 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
 
     private long _committedAt = setup.Options.Time.GetTimestamp();
 
-    public bool AreDue => setup.Options.Time.GetElapsedTime(_committedAt) >= setup.Options.CommitInterval;
+    public bool IsCommitDue => setup.Options.Time.GetElapsedTime(_committedAt) >= setup.Options.CommitInterval;
 
     /// <summary>Called before the first task processes anything.</summary>
     public virtual Task BeginAsync(CancellationToken cancellation) => Task.CompletedTask;
@@ -73,12 +73,12 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
     /// <returns>False if calls are still unfinished at the timeout.</returns>
     protected async Task<bool> TryFinishCallsAsync(List<RunningTask> tasks, TimeSpan timeout)
     {
-        bool HasUnfinishedCalls() => tasks.Exists(running => running.Task.Context.Calls.AreUnfinished);
+        bool HasUnfinishedCalls() => tasks.Exists(running => running.Task.Context.Calls.HasUnfinishedCalls);
         var time = setup.Options.Time;
         var startedAt = time.GetTimestamp();
         while (time.GetElapsedTime(startedAt) <= timeout)
         {
-            foreach (var running in tasks.Where(running => running.Task.Context.Calls.AreUnfinished))
+            foreach (var running in tasks.Where(running => running.Task.Context.Calls.HasUnfinishedCalls))
             {
                 running.Task.CompleteCalls();
                 running.Task.RetryCalls();

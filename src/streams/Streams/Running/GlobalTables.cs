@@ -35,7 +35,7 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         _task = new StreamTask(setup.Topology, nodes, context, errors);
         _task.Open();
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-            group: null, setup.Reading with { OffsetReset = OffsetReset.Earliest });
+            group: null, setup.SourceConsumerOptions with { OffsetReset = OffsetReset.Earliest });
         var topicNames = nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics).Distinct().ToList();
         var partitions = await ListPartitionsAsync(topicNames, stopping);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, stopping);

@@ -15,14 +15,14 @@ internal sealed record HeldWatermark(Watermark Watermark, long LatestMs, long Do
     public static async Task<List<HeldWatermark>> WaitForStalledAsync(
         Func<IEnumerable<Watermark>> watermarks, StreamsOptions options, CancellationToken stopping)
     {
-        var snapshot = watermarks().Select(watermark => (Watermark: watermark, watermark.Held)).ToList();
+        var snapshot = watermarks().Select(watermark => (Watermark: watermark, watermark.HeldBackProgress)).ToList();
         var idleInterval = options.MaxTaskIdle > MinIdleInterval ? options.MaxTaskIdle : MinIdleInterval;
         await Task.Delay(idleInterval, options.Time, stopping);
 
         var stalled = new List<HeldWatermark>();
         foreach (var (watermark, before) in snapshot)
         {
-            if (before is not null && watermark.Held is { } after)
+            if (before is not null && watermark.HeldBackProgress is { } after)
             {
                 stalled.Add(new HeldWatermark(watermark, before.LatestMs, after.DoneOffset));
             }

@@ -123,7 +123,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             }
 
             var queue = task.GetQueue(partition);
-            var time = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, queue.DoneTimeMs));
+            var time = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, queue.MaxProcessedTimeMs));
             foreach (var key in keys)
             {
                 queue.Add(new(partition.Topic, partition.Partition, committed - 1, time, key, null, []));
@@ -173,7 +173,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         CancellationToken cancellation)
     {
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-            group: null, setup.ReadingStores with { OffsetReset = OffsetReset.Earliest });
+            group: null, setup.ChangelogConsumerOptions with { OffsetReset = OffsetReset.Earliest });
         var start = (await consumer.BeginningOffsetsAsync([partition], cancellation))[partition];
 
         // A new leader's last stable offset can be too low for a moment.

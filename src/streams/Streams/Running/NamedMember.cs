@@ -20,20 +20,20 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The thread's group instance id; null if the instance has no id.</summary>
-    public string? Name { get; } = CreateGroupInstanceId(setup.Options.InstanceId, thread);
+    public string? GroupInstanceId { get; } = CreateGroupInstanceId(setup.Options.InstanceId, thread);
 
     /// <summary>Called before the thread joins.</summary>
     /// <exception cref="ClientException">The group does not respond.</exception>
     public async Task RemoveAsync(CancellationToken cancellation, bool isForGood = false)
     {
         var shouldRemove = isForGood || setup.Options.ReleasesMembership;
-        if (Name is null || !shouldRemove)
+        if (GroupInstanceId is null || !shouldRemove)
         {
             return;
         }
 
         var removed = await setup.Client.Admin.RemoveMembersAsync(
-            setup.ApplicationId, [Name], "Its thread has ended.", cancellation);
+            setup.ApplicationId, [GroupInstanceId], "Its thread has ended.", cancellation);
         if (removed.Errors.Values.FirstOrDefault(error => !IsAlreadyRemoved(error.Code)) is { } failure)
         {
             throw failure;
@@ -55,7 +55,7 @@ internal sealed partial class NamedMember(ApplicationSetup setup, int thread)
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
-            Stays(setup.Logger, Name!, setup.ApplicationId, e.Message);
+            Stays(setup.Logger, GroupInstanceId!, setup.ApplicationId, e.Message);
         }
     }
 

@@ -129,9 +129,9 @@ public static class PartitionQueries
         {
             foreach (var copy in application.GetStandbysWithStore(store).Where(IsRequested))
             {
-                var isReady = application.HasCopy(copy.Id);
+                var isReady = application.HasCaughtUpCopy(copy.Id);
                 var position = isReady ? UnknownPosition : null;
-                AddResult(copy, position, () => !isReady || application.HasCopy(copy.Id));
+                AddResult(copy, position, () => !isReady || application.HasCaughtUpCopy(copy.Id));
             }
         }
 

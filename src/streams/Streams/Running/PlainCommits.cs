@@ -42,7 +42,7 @@ internal sealed partial class PlainCommits(
         _mayAwaitCalls = _mayAwaitCalls && all.Any(running => running.AwaitsCalls);
         if (_mayAwaitCalls)
         {
-            var unblocked = all.Where(running => running.AwaitsCalls && !running.Task.Context.Calls.AreUnrepeatable)
+            var unblocked = all.Where(running => running.AwaitsCalls && !running.Task.Context.Calls.HasUnrepeatableCalls)
                 .ToList();
             if (unblocked.Count > 0)
             {
@@ -79,7 +79,7 @@ internal sealed partial class PlainCommits(
 
     private async Task CommitTasksAsync(IReadOnlyCollection<RunningTask> tasks, bool areEnding)
     {
-        var openTasks = tasks.Where(running => running.IsAnnounced).ToList();
+        var openTasks = tasks.Where(running => running.HasStartedProcessing).ToList();
         if (areEnding)
         {
             await TryFinishCallsAsync(openTasks, CallTimeout);
@@ -124,7 +124,7 @@ internal sealed partial class PlainCommits(
     protected override async Task WriteAsync(List<RunningTask> tasks)
     {
         tasks.ForEach(running => running.Task.EmitHeldUpdates());
-        foreach (var running in tasks.Where(running => running.Task.Context.Calls.AreUnrepeatable))
+        foreach (var running in tasks.Where(running => running.Task.Context.Calls.HasUnrepeatableCalls))
         {
             running.AwaitsCalls = true;
             _mayAwaitCalls = true;

@@ -28,7 +28,7 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
             _processedOffsets[partition] = position.Offset;
         }
 
-        foreach (var task in tasks.Where(running => running.IsAnnounced).Select(running => running.Task))
+        foreach (var task in tasks.Where(running => running.HasStartedProcessing).Select(running => running.Task))
         {
             foreach (var (name, store) in task.Stores)
             {

@@ -30,7 +30,7 @@ internal static class PurgedOffsets
             PendingKeys<TopicPartition> pending, CancellationToken token)
         {
             var leaders = new Dictionary<TopicPartition, int>();
-            foreach (var partition in pending.Open)
+            foreach (var partition in pending.Remaining)
             {
                 var topic = await client.Cluster.GetTopicUnlessDeletedAsync(partition.Topic, token);
                 if (topic?.Find(partition.Partition) is not { } view)
@@ -71,7 +71,7 @@ internal static class PurgedOffsets
                 code = ErrorCode.NotLeaderOrFollower;
             }
 
-            request.Settle(partition, code, null, response.PurgedOffset);
+            request.SetResult(partition, code, null, response.PurgedOffset);
         }
     }
 

@@ -49,11 +49,11 @@ internal sealed class Retries
     {
         foreach (var queue in task.Queues)
         {
-            if (queue.TakenOffset is { } takenOffset)
+            if (queue.LastAttemptedOffset is { } takenOffset)
             {
                 _attempts[queue.Partition] = new FailedAttempt(takenOffset, wasRejected);
             }
-            else if (queue.DoneOffset is { } doneOffset)
+            else if (queue.ProcessedEndOffset is { } doneOffset)
             {
                 // Emitting closed windows can fail before the task has processed any record.
                 _attempts[queue.Partition] = new FailedAttempt(doneOffset - 1, wasRejected);

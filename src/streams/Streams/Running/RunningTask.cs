@@ -40,10 +40,10 @@ internal sealed class RunningTask
     public MissedTombstones? Tombstones { get; init; }
 
     /// <summary>The partitions that are currently paused in the consumer.</summary>
-    public HashSet<TopicPartition> Paused { get; } = [];
+    public HashSet<TopicPartition> PausedPartitions { get; } = [];
 
     /// <summary>Whether the task is open and has started to process records.</summary>
-    public bool IsAnnounced { get; set; }
+    public bool HasStartedProcessing { get; set; }
 
     /// <summary>Whether an earlier attempt has failed while it read one of the task's partitions.</summary>
     public bool IsRetried { get; set; }
@@ -97,7 +97,7 @@ internal sealed class RunningTask
         }
     }
 
-    public void BeginAt(TopicPartition partition, long committed) => _startOffsets[partition] = committed;
+    public void SetStartOffset(TopicPartition partition, long committed) => _startOffsets[partition] = committed;
 
     /// <summary>
     /// For each partition, the offset up to which all records have reached all stores, inclusive. Call it between two
@@ -124,7 +124,7 @@ internal sealed class RunningTask
         foreach (var partition in removed)
         {
             Task.RemovePartition(partition);
-            Paused.Remove(partition);
+            PausedPartitions.Remove(partition);
             _committed.Remove(partition);
             _startOffsets.Remove(partition);
         }

@@ -29,7 +29,7 @@ internal static class StandbyPlan
             tags.Add(threads.Key, threads.First().Info!.Tags);
         }
 
-        return Of(instances, setup.Options.StandbyReplicas, tags);
+        return AssignCopies(instances, setup.Options.StandbyReplicas, tags);
 
         bool IsStateful(TaskId task) =>
             setup.HasState(setup.Subtopologies.First(subtopology => subtopology.Id == task.Subtopology));
@@ -39,7 +39,7 @@ internal static class StandbyPlan
     /// <param name="copies">The number of copies per task, if there are enough other instances.</param>
     /// <param name="tags">The <see cref="SubscriptionInfo.Tags"/> of each instance; null if there are none.</param>
     /// <returns>The tasks that each instance is to copy.</returns>
-    public static Dictionary<string, List<TaskId>> Of(
+    public static Dictionary<string, List<TaskId>> AssignCopies(
         IReadOnlyDictionary<string, (IReadOnlySet<TaskId> Runs, IReadOnlySet<TaskId> Copies)> instances, int copies,
         IReadOnlyDictionary<string, IReadOnlyCollection<string>>? tags = null)
     {

@@ -26,7 +26,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     /// <summary>
     /// Whether other members have more tasks than this instance, perhaps because it had no copies of them.
     /// </summary>
-    private bool _hasFewTasks;
+    private bool _isUnderloaded;
 
     /// <summary>The tasks that have a standby copy on this instance. Copy-on-write.</summary>
     private volatile IReadOnlyCollection<TaskId> _tasks = [];
@@ -76,7 +76,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         }
 
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-            group: null, setup.ReadingStores, values: HeadroomBytes.Instance);
+            group: null, setup.ChangelogConsumerOptions, values: HeadroomBytes.Instance);
         while (true)
         {
             if (_mustPlan)
@@ -103,9 +103,9 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             }
 
             // Once all copies have caught up, a rebalance can move their tasks here.
-            if (_hasFewTasks && _caughtUpTasks.Count == _tasks.Count && _caughtUpTasks.Except(_reportedTasks).Any())
+            if (_isUnderloaded && _caughtUpTasks.Count == _tasks.Count && _caughtUpTasks.Except(_reportedTasks).Any())
             {
-                _hasFewTasks = false;
+                _isUnderloaded = false;
                 rejoin();
             }
 
@@ -236,7 +236,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             return;
         }
 
-        _hasFewTasks = IsUnderloaded(group.Members);
+        _isUnderloaded = IsUnderloaded(group.Members);
         var planned = StandbyPlan.Compute(setup, group.Members).GetValueOrDefault(setup.Instance) ?? [];
         await _mutex.WaitAsync(stopping);
         try

@@ -22,7 +22,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
     public LocalState Local { get; } = new(setup);
 
     /// <summary>The restores in progress.</summary>
-    public IReadOnlyCollection<RestoreProgress> Running => [.. _progressByChangelog.Values];
+    public IReadOnlyCollection<RestoreProgress> ActiveRestores => [.. _progressByChangelog.Values];
 
     /// <summary>Restores a task's stores to the state that the task's previous owner left in the changelogs.</summary>
     /// <exception cref="ClientException">The topics cannot be read.</exception>
@@ -38,7 +38,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         try
         {
             await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(
-                group: null, setup.ReadingStores, values: HeadroomBytes.Instance);
+                group: null, setup.ChangelogConsumerOptions, values: HeadroomBytes.Instance);
             // Restore up to the high watermark, not the last stable offset, because the markers of a committed
             // transaction may not have arrived yet.
             await using var uncommittedReader = setup.Client.CreateConsumer<byte[], byte[]>();

@@ -181,12 +181,12 @@ internal sealed class StreamThread(
     {
         var output =
             new ProducerOutput(setup.Client, producer, setup.Options.ExactlyOnce, Produced, setup.Options.Traffic);
-        var consumerOptions = setup.Reading with
+        var consumerOptions = setup.SourceConsumerOptions with
         {
             AutoCommitInterval = TimeSpan.Zero,
             Assignors = [new TaskAssignor(setup, topics, CreateSubscriptionInfo)],
             OffsetReset = setup.Options.OffsetReset,
-            InstanceId = _member.Name,
+            InstanceId = _member.GroupInstanceId,
         };
         var consumer = setup.Client.CreateConsumer(setup.ApplicationId, consumerOptions, _bytes, _bytes);
         var membership = new MembershipCheck(setup, () => MemberId);

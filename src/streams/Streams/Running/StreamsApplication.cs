@@ -37,7 +37,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     internal StreamsApplication(
         Topology topology, MilenaClient client, string applicationId, StreamsOptions options, Task? begins = null)
     {
-        options.Check();
+        options.Validate();
         _wantedThreads = options.Threads;
         _setup = new ApplicationSetup(topology, applicationId, client, options);
         _topics = new InternalTopics(_setup);
@@ -53,7 +53,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     /// When cancelled, <see cref="DisposeAsync"/> stops waiting for the application to end. This applies to every call,
     /// because a host's service provider disposes the application again after the host has stopped.
     /// </summary>
-    internal CancellationToken GivenUp { get; init; }
+    internal CancellationToken ShutdownDeadline { get; init; }
 
     /// <summary>Empty until the application has its topics and global tables.</summary>
     internal IReadOnlyList<StreamThread> Threads => _threads;
@@ -95,7 +95,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     /// <summary>
     /// The restores in progress; empty while the application is not <see cref="StreamsState.Restoring"/>.
     /// </summary>
-    public IReadOnlyCollection<RestoreProgress> Restoring => _restorer.Running;
+    public IReadOnlyCollection<RestoreProgress> Restoring => _restorer.ActiveRestores;
 
     /// <summary>
     /// The progress of this instance's standby copies of other instances' tasks. See
@@ -125,7 +125,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                     return StreamsState.Starting;
                 }
 
-                var areAllTasksOpen = _threads.All(thread => thread.Tasks.All(task => task.IsAnnounced));
+                var areAllTasksOpen = _threads.All(thread => thread.Tasks.All(task => task.HasStartedProcessing));
                 return areAllTasksOpen ? StreamsState.Running : StreamsState.Restoring;
             }
         }
@@ -183,7 +183,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _running.WaitAsync(GivenUp).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _running.WaitAsync(ShutdownDeadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_running.IsCompleted)
         {
             _restorer.Dispose();
@@ -303,7 +303,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     /// <summary>
     /// Whether this instance has a standby copy of a task that is within the acceptable lag.
     /// </summary>
-    internal bool HasCopy(TaskId task) => _standbys?.IsReady(task) == true;
+    internal bool HasCaughtUpCopy(TaskId task) => _standbys?.IsReady(task) == true;
 
     /// <summary>The restored tasks of this instance that have a store.</summary>
     internal IEnumerable<StreamTask> GetTasksWithStore(string store) =>

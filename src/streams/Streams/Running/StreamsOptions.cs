@@ -259,7 +259,7 @@ public sealed record StreamsOptions
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <exception cref="ArgumentException">The options are out of range, or contradict each other.</exception>
-    internal void Check()
+    internal void Validate()
     {
         if (Threads < 1)
         {

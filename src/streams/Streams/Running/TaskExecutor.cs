@@ -50,10 +50,10 @@ internal sealed partial class TaskExecutor(
                 continue;
             }
 
-            if (!running.IsAnnounced)
+            if (!running.HasStartedProcessing)
             {
                 ResumePartitions(running, running.Task.Partitions);
-                running.IsAnnounced = true;
+                running.HasStartedProcessing = true;
                 changed();
             }
 
@@ -68,14 +68,14 @@ internal sealed partial class TaskExecutor(
                 setup.Changed.Notify();
             }
 
-            if (running.Paused.Count > 0)
+            if (running.PausedPartitions.Count > 0)
             {
-                var drained = running.Paused.Where(
+                var drained = running.PausedPartitions.Where(
                     partition => running.Task.GetQueue(partition).Count < setup.Options.MaxWaitingRecords);
                 ResumePartitions(running, [.. drained]);
             }
 
-            var isCommitUnblocked = running.AwaitsCalls && !running.Task.Context.Calls.AreUnrepeatable;
+            var isCommitUnblocked = running.AwaitsCalls && !running.Task.Context.Calls.HasUnrepeatableCalls;
             hasMoreWork |= count == MaxRecordsPerTurn || isCommitUnblocked;
         }
 
@@ -93,16 +93,16 @@ internal sealed partial class TaskExecutor(
             running.Task.CopyBorrowed();
             foreach (var queue in running.Task.Queues)
             {
-                if (queue.Count >= setup.Options.MaxWaitingRecords && !running.Paused.Contains(queue.Partition))
+                if (queue.Count >= setup.Options.MaxWaitingRecords && !running.PausedPartitions.Contains(queue.Partition))
                 {
-                    running.Paused.Add(queue.Partition);
+                    running.PausedPartitions.Add(queue.Partition);
                     clients.Consumer.Pause(queue.Partition);
                 }
             }
         }
     }
 
-    public Task CommitIfDueAsync() => _commits.AreDue ? CommitAllTasksAsync() : _commits.ReportAsync(tasks.All);
+    public Task CommitIfDueAsync() => _commits.IsCommitDue ? CommitAllTasksAsync() : _commits.ReportAsync(tasks.All);
 
     /// <summary>
     /// If a record has caused the failure, prepares the next attempt as <see cref="Retries"/> describes.
@@ -153,7 +153,7 @@ internal sealed partial class TaskExecutor(
                 await _commits.EnsureCapacityAsync(running);
             }
 
-            if (_commits.AreDue)
+            if (_commits.IsCommitDue)
             {
                 // Commit between records too, because slow records could otherwise exceed the transaction timeout.
                 await CommitAllTasksAsync();
@@ -204,7 +204,7 @@ internal sealed partial class TaskExecutor(
         if (partitions.Count > 0)
         {
             clients.Consumer.Resume(partitions);
-            running.Paused.ExceptWith(partitions);
+            running.PausedPartitions.ExceptWith(partitions);
         }
     }
 
@@ -240,7 +240,7 @@ internal sealed partial class TaskExecutor(
     /// </remarks>
     private async Task CommitAtFailureAsync()
     {
-        await clients.Producer.WriteAllAsync(CancellationToken.None);
+        await clients.Producer.FlushIgnoringFailuresAsync(CancellationToken.None);
 
         // Exclude tasks with buffered output: their committed times could mark windows as emitted that were never sent.
         var intact = tasks.All.Where(running => running.Made.Output is { IsHolding: false, MayHaveLostRecords: false })
@@ -260,7 +260,7 @@ internal sealed partial class TaskExecutor(
     private async ValueTask<bool> ReprocessRecordAsync(RunningTask running)
     {
         var task = running.Task;
-        if (task.FindNext() is not { Retried: { } failedAttempt } next || next.HeadOffset > failedAttempt.Offset)
+        if (task.FindNext() is not { LastFailedAttempt: { } failedAttempt } next || next.HeadOffset > failedAttempt.Offset)
         {
             return task.Process();
         }

@@ -55,15 +55,15 @@ internal sealed partial class TaskManager(
             {
                 running.Task.AddPartition(partition);
                 var failedAttempt = setup.Retries.FindLastFailure(partition);
-                running.Task.GetQueue(partition).Retried = failedAttempt;
+                running.Task.GetQueue(partition).LastFailedAttempt = failedAttempt;
                 running.IsRetried |= failedAttempt is not null;
             }
 
-            if (!running.IsAnnounced)
+            if (!running.HasStartedProcessing)
             {
                 // The task takes no record until its state is restored.
                 clients.Consumer.Pause(taskPartitions);
-                running.Paused.UnionWith(taskPartitions);
+                running.PausedPartitions.UnionWith(taskPartitions);
             }
         }
 
@@ -131,7 +131,7 @@ internal sealed partial class TaskManager(
         {
             var running = GetTask(partition);
             var queue = running.Task.GetQueue(partition);
-            running.BeginAt(partition, position.Offset);
+            running.SetStartOffset(partition, position.Offset);
             queue.Restore(TaskTimes.Read(position.Metadata, running.Task.Context));
             if (queue.Watermark is not null)
             {

@@ -28,7 +28,7 @@ internal static class TopicEnds
             topics.Values.SelectMany(
                 topic =>
                     topic.Value.Partitions.Select(partition => new TopicPartition(topic.Key, partition.Partition)));
-        var byIsolation = partitions.GroupBy(partition => setup.Reading.ReadCommitted && !isAwaited(partition.Topic));
+        var byIsolation = partitions.GroupBy(partition => setup.SourceConsumerOptions.ReadCommitted && !isAwaited(partition.Topic));
         foreach (var group in byIsolation)
         {
             var latest = group.ToDictionary(partition => partition, _ => OffsetSpec.Latest);

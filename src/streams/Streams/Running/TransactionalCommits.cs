@@ -75,7 +75,7 @@ internal sealed class TransactionalCommits(
     {
         // Finish all service calls first. A running call holds the offset back, although later records are already
         // processed. Committing that offset together with their output would let them be processed twice.
-        var openTasks = all.Where(running => running.IsAnnounced).ToList();
+        var openTasks = all.Where(running => running.HasStartedProcessing).ToList();
         if (!await TryFinishCallsAsync(openTasks, _options.Producer.TransactionTimeout))
         {
             throw new ClientException(ErrorCode.RequestTimedOut,

@@ -23,8 +23,8 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
             return;
         }
 
-        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(group: null, setup.Reading);
-        await using var lookahead = new Lookahead(setup.Client, setup.Reading);
+        await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(group: null, setup.SourceConsumerOptions);
+        await using var lookahead = new Lookahead(setup.Client, setup.SourceConsumerOptions);
         var probesByGroup = new Dictionary<string, UnreadRecords>();
         var times = new UpstreamTimes();
         while (true)
@@ -68,11 +68,11 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
                 if (earliestUnread.TryGetValue(watermark, out var earliestMs))
                 {
                     // No unread record is earlier, so this time applies before the task has read its backlog.
-                    watermark.Update(new WriterTimes(entry.DoneOffset, [Math.Min(timeMs, earliestMs)]));
+                    watermark.AddReport(new WriterTimes(entry.DoneOffset, [Math.Min(timeMs, earliestMs)]));
                 }
 
                 var appliesAtOffset = drained.Contains(watermark.Partition) ? entry.DoneOffset : endOffset;
-                watermark.Update(new WriterTimes(appliesAtOffset, [timeMs]));
+                watermark.AddReport(new WriterTimes(appliesAtOffset, [timeMs]));
             }
         }
     }

@@ -54,7 +54,7 @@ internal sealed class UpstreamTimes
             }
 
             _watermarks[key] = watermark;
-            watermark.Update(new WriterTimes(position.EndOffset, [times[input.Topic]]));
+            watermark.AddReport(new WriterTimes(position.EndOffset, [times[input.Topic]]));
             watermark.ApplyReports(position.Offset);
             if (!input.KeepsTimes)
             {

@@ -26,7 +26,7 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
             return;
         }
 
-        var consumerOptions = new ConsumerOptions { ReadCommitted = setup.Reading.ReadCommitted };
+        var consumerOptions = new ConsumerOptions { ReadCommitted = setup.SourceConsumerOptions.ReadCommitted };
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(group: null, consumerOptions);
         var writerProbe = new UnreadRecords(consumer);
         var readerProbe = new UnreadRecords(consumer);
@@ -55,7 +55,7 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
                 var (doneOffset, end) = readerRanges[watermark.Partition];
                 var times = inputs.GetWriterTimes(watermark.Topic).Select(timeMs => timeMs == Idle ? latestMs : timeMs);
                 var appliesAtOffset = drainedByReaders.Contains(watermark.Partition) ? doneOffset : end;
-                watermark.Update(new WriterTimes(appliesAtOffset, [.. times]));
+                watermark.AddReport(new WriterTimes(appliesAtOffset, [.. times]));
             }
         }
     }

@@ -59,7 +59,7 @@ internal sealed class Changelog(
     }
 
     /// <summary>How many records it has written.</summary>
-    public long Written { get; private set; }
+    public long WrittenRecordCount { get; private set; }
 
     /// <summary>Whether any buffered or deferred change is still unwritten.</summary>
     public bool HasChanges => _buffer.Count > 0 || _deferred.Count > 0;
@@ -212,7 +212,7 @@ internal sealed class Changelog(
         long timestampMs,
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        Written++;
+        WrittenRecordCount++;
         output.Log(topic, partition, key, value, timestampMs, headers);
     }
 

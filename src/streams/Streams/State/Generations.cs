@@ -135,7 +135,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     /// <param name="isBack">Whether the last key comes first.</param>
     public IEnumerable<KeyValuePair<byte[], T>> Scan(byte[]? from, byte[]? to, bool isBack = false)
     {
-        SortedDictionary<byte[], T?> inMemory = new(isBack ? ByteOrder.Back : ByteOrder.Instance);
+        SortedDictionary<byte[], T?> inMemory = new(isBack ? ByteOrder.Descending : ByteOrder.Instance);
         IEnumerable<KeyValuePair<byte[], byte[]>> onDisk = [];
         lock (_lock)
         {
@@ -363,7 +363,7 @@ internal sealed class ByteOrder : IComparer<byte[]>
 {
     public static ByteOrder Instance { get; } = new();
 
-    public static IComparer<byte[]> Back { get; } = Comparer<byte[]>.Create(
+    public static IComparer<byte[]> Descending { get; } = Comparer<byte[]>.Create(
         static (left, right) => Instance.Compare(right, left));
 
     public static bool IsWithin(ReadOnlySpan<byte> key, byte[]? from, byte[]? to)

@@ -6,7 +6,7 @@ namespace Milena.Streams;
 internal static class SessionStores
 {
     /// <exception cref="ArgumentException">The retention would delete sessions before they close.</exception>
-    public static StoreDefinition Describe<TKey, TValue>(
+    public static StoreDefinition DefineSessionStore<TKey, TValue>(
         string name,
         SessionWindows windows,
         ISerde<TKey> keys,

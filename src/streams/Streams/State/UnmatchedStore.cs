@@ -43,11 +43,11 @@ internal sealed class UnmatchedStore<TKey>(
     /// The timestamp that schedules the next search. <see cref="FindClosed"/> need not be called while a record with
     /// this timestamp can still find a partner.
     /// </summary>
-    public long NextMs { get; private set; } = long.MaxValue;
+    public long NextSearchMs { get; private set; } = long.MaxValue;
 
     public void Add(TKey key, long timestampMs, bool isThis, ReadOnlySpan<byte> value, long recordTimeMs)
     {
-        NextMs = Math.Min(NextMs, timestampMs);
+        NextSearchMs = Math.Min(NextSearchMs, timestampMs);
         var storeKey = CreateStoreKey(key, timestampMs, isThis);
         var list = AppendElement(_entries.Get(storeKey) ?? EmptyList, storeKey[SideOffset], value);
         _entries.Put(storeKey, list);
@@ -78,7 +78,7 @@ internal sealed class UnmatchedStore<TKey>(
     public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
         var entries = _entries.EnumerateUnlocked().Select(pair => new Waiting(pair.Key, pair.Value));
-        NextMs = FindNextSearchMs(entries, IsClosed);
+        NextSearchMs = FindNextSearchMs(entries, IsClosed);
 
         var shorterWaitMs = Math.Min(thisMs, otherMs);
         var closed = new List<Unmatched<TKey>>();
@@ -116,7 +116,7 @@ internal sealed class UnmatchedStore<TKey>(
         else
         {
             _entries.Put(key, value);
-            NextMs = Math.Min(NextMs, BinaryPrimitives.ReadInt64BigEndian(key));
+            NextSearchMs = Math.Min(NextSearchMs, BinaryPrimitives.ReadInt64BigEndian(key));
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink,
             .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic))
             .ToList();
         var timeDrivenSteps = topology.Nodes.Where(
-            node => node.Stores.Any(store => topology.Stores[store].FollowsTime));
+            node => node.Stores.Any(store => topology.Stores[store].DependsOnStreamTime));
         var upstreamSteps = FindReachable(timeDrivenSteps, GetPredecessors);
 
         // Number the internal topics first. Their numbers are stored in record headers, so they must stay the same.
