@@ -89,8 +89,8 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
     private readonly Task _running;
     private volatile ScheduleIndex? _index;
     private volatile Outage? _outage;
-    private volatile string? _failure;
-    private volatile string? _rejection;
+    private volatile string? _failureMessage;
+    private volatile string? _rejectionMessage;
     private string? _reportedObstacle;
     private long _delivered;
 
@@ -157,7 +157,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             if (_index?.Count(nowMs - OverdueAfterMs) is (var pending, var overdue, var postponed, var earliestMs))
             {
                 var lateness = TimeSpan.FromMilliseconds(nowMs - Math.Clamp(earliestMs ?? nowMs, 0, nowMs));
-                var rejection = postponed > 0 ? _rejection : null;
+                var rejection = postponed > 0 ? _rejectionMessage : null;
                 var isHeldBack = obstacle is not null || rejection is not null;
                 var stall = lateness;
                 if (!isHeldBack && sinceProgress < lateness)
@@ -165,7 +165,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
                     stall = sinceProgress;
                 }
 
-                var problem = obstacle ?? _failure ?? rejection;
+                var problem = obstacle ?? _failureMessage ?? rejection;
                 return new ScheduleStatus(_partition.Source, pending, overdue, lateness, delivered, problem)
                 {
                     Stall = stall,
@@ -185,7 +185,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             return CreateStatusWithoutCounts(outage.Reason, _options.Time.GetElapsedTime(outage.Since));
         }
 
-        return CreateStatusWithoutCounts(_failure ?? "The schedules are being read.", sinceProgress);
+        return CreateStatusWithoutCounts(_failureMessage ?? "The schedules are being read.", sinceProgress);
 
         ScheduleStatus CreateStatusWithoutCounts(string reason, TimeSpan stall) =>
             new(_partition.Source, Pending: 0, Overdue: 0, TimeSpan.Zero, delivered, obstacle ?? reason)
@@ -218,7 +218,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         }
 
         await reader.ReadToEndAsync(stopping);
-        _failure = null;
+        _failureMessage = null;
         _index = index;
         _outage = null;
         await DeliverUntilAsync(isOver: () => false, reader, delivery, stopping);
@@ -352,7 +352,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
             return MinRetryMs;
         }
 
-        _failure = null;
+        _failureMessage = null;
         if (result.IsCommitted)
         {
             // A null schedule removes the key from the index.
@@ -409,7 +409,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
         });
         index.Postpone(retries);
         var (first, reason) = rejected[0];
-        _rejection = $"The schedule at offset {first.Offset} was rejected. {reason}";
+        _rejectionMessage = $"The schedule at offset {first.Offset} was rejected. {reason}";
         Rejected(_logger, _partition.Source, rejected.Count, first.Offset, reason);
     }
 
@@ -424,7 +424,7 @@ public sealed partial class PartitionScheduler : IAsyncDisposable
 
     private void RecordFailure(Exception error, TimeSpan pause)
     {
-        _failure = error.Message;
+        _failureMessage = error.Message;
         if (!_stopping.IsCancellationRequested)
         {
             var unexpectedError = error is ClientException ? null : error;

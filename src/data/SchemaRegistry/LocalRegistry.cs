@@ -251,7 +251,7 @@ public sealed class LocalRegistry : ISchemaRegistry, IAsyncDisposable
     private Task<RegisteredSchema> ReadSchemaAsync(Guid guid, CancellationToken cancellation) =>
         ReadSchemaAsync(
             state => state.FindId(guid),
-            () => Log.ReadWithAsync(guid, cancellation),
+            () => Log.ReadStateWithGuidAsync(guid, cancellation),
             () => RegistryErrors.SchemaNotFound(guid),
             cancellation);
 

@@ -93,7 +93,7 @@ internal static class RegistryErrors
     public static RejectedException TimedOut(Exception cause) =>
         new(50002, $"The operation timed out: {cause.Message}", cause);
 
-    public static RejectedException SourceNotAsked(string reason) =>
+    public static RejectedException SourceUnavailable(string reason) =>
         new(50003, $"The schema is not here, and the registry of a mirror's source, which may have it, cannot be asked. {reason}");
 
     public static RejectedException InvalidRules(string reason) => new(42210, reason);

@@ -37,7 +37,7 @@ internal sealed class SchemaBuild(string folder, IReadOnlyList<SchemaItem> items
 
         var releases = new Releases(folder, _log);
         await CheckCompatibilityAsync(files, releases);
-        releases.WarnOfMissing(files);
+        releases.WarnOfMissingFiles(files);
         WarnIfNothingWasCompared(releases);
         return !_log.HasErrors;
     }

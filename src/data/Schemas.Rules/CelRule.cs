@@ -3,7 +3,7 @@ namespace Milena.Schemas.Rules;
 /// <summary>The CEL expression of a rule, with an optional guard: <c>guard ; expression</c>.</summary>
 internal sealed class CelRule
 {
-    private const string IgnoreGuard = "cel.ignore.guard.separator";
+    private const string IgnoreGuardParameter = "cel.ignore.guard.separator";
 
     private readonly CelNode? _guard;
     private readonly CelNode _body;
@@ -12,7 +12,7 @@ internal sealed class CelRule
     public CelRule(SchemaRule rule, SchemaRules rules)
     {
         var text = rule.Expr ?? throw new CelException("The rule has no expression.");
-        var ignoresGuard = rules.ParameterOf(rule, IgnoreGuard) is "true" or "True";
+        var ignoresGuard = rules.ParameterOf(rule, IgnoreGuardParameter) is "true" or "True";
         var separatorIndex = ignoresGuard ? -1 : text.IndexOf(';', StringComparison.Ordinal);
         var hasGuard = separatorIndex >= 0 && !string.IsNullOrWhiteSpace(text[..separatorIndex]);
         _guard = hasGuard ? CelParser.Parse(text[..separatorIndex]) : null;

@@ -96,7 +96,7 @@ public sealed class DataMigration
                 return data;
             }
 
-            to.Write(to.OfJson(ReadAsNewer(data.Span)), migrated);
+            to.Write(to.FromJson(ReadAsNewer(data.Span)), migrated);
             return migrated.WrittenMemory;
         }
 
@@ -107,7 +107,7 @@ public sealed class DataMigration
             json = rules.Run(json, null, passed, keys: null, out _);
         }
 
-        to.Write(to.OfJson(json), migrated);
+        to.Write(to.FromJson(json), migrated);
         return migrated.WrittenMemory;
     }
 

@@ -16,23 +16,23 @@ internal static class RuleBudget
     private const long MaxMilliseconds = 10_000;
 
     [ThreadStatic]
-    private static long _spent;
+    private static long _spentUnits;
 
     [ThreadStatic]
-    private static long _since;
+    private static long _startTickCount;
 
     /// <summary>Resets the budget. Call it before each rule, and before data is read or written.</summary>
     public static void Begin()
     {
-        _spent = 0;
-        _since = Environment.TickCount64;
+        _spentUnits = 0;
+        _startTickCount = Environment.TickCount64;
     }
 
     /// <exception cref="FormatException">The budget is used up. Expressions cannot catch this exception.</exception>
     public static void Spend(long amount = 1)
     {
-        _spent += amount;
-        if (_spent > MaxUnits)
+        _spentUnits += amount;
+        if (_spentUnits > MaxUnits)
         {
             throw new FormatException("The rule takes too long, or makes too much data.");
         }
@@ -44,7 +44,7 @@ internal static class RuleBudget
     public static void SpendOnText(long characters) => Spend((characters / 8) + 1);
 
     /// <summary>Charges for a value's length or item count, but not for the contents of its items.</summary>
-    public static void SpendOnOne(object? value)
+    public static void SpendOnShallow(object? value)
     {
         switch (value)
         {
@@ -66,12 +66,12 @@ internal static class RuleBudget
     /// <summary>Charges for an operation that traverses a value and, if it is a list, its items.</summary>
     public static void SpendOn(object? value)
     {
-        SpendOnOne(value);
+        SpendOnShallow(value);
         if (value is IReadOnlyList<object?> list)
         {
             foreach (var item in list)
             {
-                SpendOnOne(item);
+                SpendOnShallow(item);
             }
         }
     }
@@ -79,7 +79,7 @@ internal static class RuleBudget
     /// <exception cref="FormatException">The rule has run for too long.</exception>
     public static void CheckTime()
     {
-        if (Environment.TickCount64 - _since > MaxMilliseconds)
+        if (Environment.TickCount64 - _startTickCount > MaxMilliseconds)
         {
             throw new FormatException("The patterns of the rule take too long.");
         }

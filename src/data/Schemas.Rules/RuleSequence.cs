@@ -10,12 +10,12 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
 
     private static readonly string[] Scalars = ["STRING", "BYTES", "INT", "LONG", "FLOAT", "DOUBLE", "BOOLEAN", "NULL"];
 
-    private readonly Lazy<CelRule>[] _expressions =
+    private readonly Lazy<CelRule>[] _celRules =
         [
             .. rules.Select(
                 rule => new Lazy<CelRule>(() => new CelRule(rule, set), LazyThreadSafetyMode.PublicationOnly)),
         ];
-    private readonly Lazy<JsonataNode>[] _queries =
+    private readonly Lazy<JsonataNode>[] _jsonataExpressions =
         [
             .. rules.Select(
                 rule => new Lazy<JsonataNode>(
@@ -32,7 +32,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     public bool IsEmpty => rules.Count == 0;
 
     /// <summary>The first transform that gives a whole new value; null if all change single fields.</summary>
-    public SchemaRule? Rebuilding { get; } = rules.FirstOrDefault(
+    public SchemaRule? FirstWholeValueTransform { get; } = rules.FirstOrDefault(
         rule => rule.Kind == RuleKind.Transform && rule.Type is ("CEL" or "JSONATA"));
 
     /// <summary>
@@ -73,7 +73,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
         for (var i = 0; i < rules.Count; i++)
         {
             var rule = rules[i];
-            if (rule.Name == passed && !MustRun(rule))
+            if (rule.Name == passed && !IsMandatory(rule))
             {
                 continue;
             }
@@ -123,16 +123,16 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
     /// Whether the rule encrypts on write. Such a rule cannot be skipped by a record header, and the action NONE cannot
     /// suppress its failure, because the record would then be written as plaintext.
     /// </summary>
-    private bool MustRun(SchemaRule rule) => rule.Encrypts && mode == RuleMode.Write;
+    private bool IsMandatory(SchemaRule rule) => rule.Encrypts && mode == RuleMode.Write;
 
     private object? RunRule(int index, object? value, DataValues? values, IDataKeys? keys)
     {
         var rule = rules[index];
         switch (rule.Type)
         {
-            case EncryptionRule.Payload when value is byte[] data:
+            case EncryptionRule.PayloadRuleType when value is byte[] data:
                 return _encryptions[index].Value.RunOnPayload(data, keys);
-            case not EncryptionRule.Payload when rule.Encrypts && values is not null:
+            case not EncryptionRule.PayloadRuleType when rule.Encrypts && values is not null:
                 return IsShadowedByEarlierRule(index)
                     ? value
                     : _encryptions[index].Value.RunOnFields(value, values, keys);
@@ -141,7 +141,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             case "CEL_FIELD" when values is not null:
                 return IsShadowedByEarlierRule(index)
                     ? value
-                    : RunCelFieldRule(rule, _expressions[index].Value, value, values);
+                    : RunCelFieldRule(rule, _celRules[index].Value, value, values);
             case "JSONATA":
                 return RunJsonataRule(index, value, values);
             default:
@@ -151,7 +151,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
 
     private object? RunCelRule(int index, object? value)
     {
-        if (_expressions[index].Value.TryEvaluate(new CelScope("message", value, null), out var result))
+        if (_celRules[index].Value.TryEvaluate(new CelScope("message", value, null), out var result))
         {
             return result;
         }
@@ -162,7 +162,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
 
     private object? RunJsonataRule(int index, object? value, DataValues? values)
     {
-        var result = JsonataEvaluator.Evaluate(_queries[index].Value, values is null ? value : values.ToJson(value));
+        var result = JsonataEvaluator.Evaluate(_jsonataExpressions[index].Value, values is null ? value : values.ToJson(value));
         var matchesNothing = result == JsonataValues.Nothing;
         if (rules[index].Kind == RuleKind.Condition)
         {
@@ -174,7 +174,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
             return value;
         }
 
-        return values is null ? result : values.OfJson(result);
+        return values is null ? result : values.FromJson(result);
     }
 
     private object? RunCelFieldRule(
@@ -232,7 +232,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
         var rule = rules[index];
         // On read, the rules run in reverse order, so those registered earlier come later in the list.
         var earlierRules = mode == RuleMode.Read ? rules.Skip(index + 1) : rules.Take(index);
-        return rule.Kind == RuleKind.Transform && rule.Type != EncryptionRule.Payload && rule.Tags.Count > 0
+        return rule.Kind == RuleKind.Transform && rule.Type != EncryptionRule.PayloadRuleType && rule.Tags.Count > 0
             && earlierRules.Any(other =>
                 other.Kind == rule.Kind && other.Mode == rule.Mode && other.Type == rule.Type
                 && other.Tags.Order().SequenceEqual(rule.Tags.Order()));
@@ -258,7 +258,7 @@ internal sealed class RuleSequence(SchemaRules set, RuleMode mode, IReadOnlyList
 
         switch (action.Trim().ToUpperInvariant())
         {
-            case None when problem is not null && MustRun(rule):
+            case None when problem is not null && IsMandatory(rule):
                 throw problem;
             case None:
                 break;

@@ -50,9 +50,9 @@ internal sealed record ReadingRules(
 /// <param name="keys">Null if the registry has no keys.</param>
 internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
 {
-    private const string NameHeader = "__rule.name";
+    private const string RuleNameHeader = "__rule.name";
 
-    /// <summary>Fetches the keys that <see cref="RunOnWritten"/> will need.</summary>
+    /// <summary>Fetches the keys that <see cref="RunOnWrite"/> will need.</summary>
     /// <param name="serialize">Gives the record's data. Only called if a key depends on it.</param>
     public ValueTask PrepareToWriteAsync(
         DataRules rules,
@@ -104,7 +104,7 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
 
     /// <returns>The data to write.</returns>
     /// <exception cref="RuleException">A rule refuses the record.</exception>
-    public ReadOnlyMemory<byte> RunOnWritten(
+    public ReadOnlyMemory<byte> RunOnWrite(
         DataRules rules,
         ReadOnlyMemory<byte> data,
         IReadOnlyList<int> messageIndexes,
@@ -167,7 +167,7 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
     /// that rule.
     /// </summary>
     private static string? FindRuleToSkip(in RecordPart part) =>
-        part.Headers.Count > 0 && part.FindHeader(NameHeader) is { } name ? Encoding.UTF8.GetString(name) : null;
+        part.Headers.Count > 0 && part.FindHeader(RuleNameHeader) is { } name ? Encoding.UTF8.GetString(name) : null;
 
     /// <summary>The subject that the record was written for.</summary>
     private string GetWriterSubject(ReadingRules rules, IReadOnlyList<int>? messageIndexes, in RecordPart part)
@@ -192,7 +192,7 @@ internal sealed class RecordRules(SchemaSerdeOptions options, KeyCache? keys)
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers =
         [
             .. part.Headers,
-            CreateHeader(NameHeader, error.Rule.Name),
+            CreateHeader(RuleNameHeader, error.Rule.Name),
             CreateHeader("__rule.mode", error.Mode.ToString().ToUpperInvariant()),
             CreateHeader("__rule.subject", subject),
             CreateHeader("__rule.topic", part.Topic),

@@ -28,7 +28,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     /// <summary>
     /// The first registry lookup for each target. All records that arrive before the response wait for the same lookup.
     /// </summary>
-    private readonly SharedResults<(string Topic, bool IsKey, ValueSchema Schema), Target> _resolving =
+    private readonly SharedResults<(string Topic, bool IsKey, ValueSchema Schema), Target> _targetLookups =
         new(TimeProvider.System);
     private readonly Lazy<DataReader<T>> _schemalessReader = new(() => format.CreateReader(writer: null));
     private readonly RecordRules _rules = new(options, (registry as SchemaRegistryClient)?.Keys);
@@ -79,7 +79,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         T value, RecordPart part, ValueSchema schema, CancellationToken cancellation)
     {
         var key = (part.Topic, part.IsKey, schema);
-        var resolved = await _resolving.GetAsync(key, ResolveTargetAsync, cancellation).ConfigureAwait(false);
+        var resolved = await _targetLookups.GetAsync(key, ResolveTargetAsync, cancellation).ConfigureAwait(false);
         var target = _targets.GetOrAdd(key, resolved);
         await PrepareWriteKeysAsync(target, value, part, cancellation).ConfigureAwait(false);
     }
@@ -166,7 +166,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
             var data = SerializeAndValidate(target, value);
             if (target.Rules is not null)
             {
-                data = _rules.RunOnWritten(target.Rules, data, target.MessageIndexes, part, target.Subject);
+                data = _rules.RunOnWrite(target.Rules, data, target.MessageIndexes, part, target.Subject);
             }
 
             destination.Write(data.Span);
@@ -727,7 +727,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
     /// <summary>How data with one schema id is read.</summary>
     private sealed class Source(SourceKey key, DataReader<T> read, bool isKnown = true)
     {
-        private const int SecondsBeforeNextTry = 10;
+        private const int RetryAfterSeconds = 10;
 
         private readonly long _createdAtMs = Environment.TickCount64;
 
@@ -750,7 +750,7 @@ internal sealed class SchemaSerde<T>(ISchemaRegistry registry, DataFormat<T> for
         public Task Renewal { get; set; } = Task.CompletedTask;
 
         /// <summary>Whether to ask the registry again: the schema may have been registered in the meantime.</summary>
-        public bool IsOutdated => !IsKnown && Environment.TickCount64 - _createdAtMs > SecondsBeforeNextTry * 1000;
+        public bool IsOutdated => !IsKnown && Environment.TickCount64 - _createdAtMs > RetryAfterSeconds * 1000;
 
         public static Source Unreadable(SourceKey key, string problem, Exception? inner = null) =>
             new(key, _ => throw new FormatException(problem, inner), isKnown: false) { IsReadable = false };

@@ -3,7 +3,7 @@ namespace Milena.Schemas.Serdes;
 /// <summary>Finds the versions of a subject between the writer's schema and the reader's schema.</summary>
 internal static class VersionsBetween
 {
-    private const int MaxExamined = 1000;
+    private const int MaxVersionsExamined = 1000;
     private const int FirstNotFoundCode = 40400;
     private const int FirstConflictCode = 40900;
 
@@ -43,7 +43,7 @@ internal static class VersionsBetween
         var newest = await FindHighestVersionAsync(registry, subject, latestVersion).ConfigureAwait(false);
         // Walk from the newest version down. Start collecting at the reader's or writer's version, and stop at the other.
         var between = new List<RegisteredSchema>();
-        for (var version = newest; version > 0 && version > newest - MaxExamined; version--)
+        for (var version = newest; version > 0 && version > newest - MaxVersionsExamined; version--)
         {
             // Skip permanently deleted versions. Soft-deleted versions count: data written with them may exist, and
             // needs their migration rules.
@@ -84,7 +84,7 @@ internal static class VersionsBetween
     {
         var canReadDeletedVersions = registry is SchemaRegistryClient;
         var highest = latestVersion;
-        while (canReadDeletedVersions && highest - latestVersion < MaxExamined)
+        while (canReadDeletedVersions && highest - latestVersion < MaxVersionsExamined)
         {
             var next = await FindVersionAsync(registry, subject, highest + 1).ConfigureAwait(false);
             if (next is null)

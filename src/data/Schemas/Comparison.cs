@@ -22,7 +22,7 @@ internal abstract class Comparison<T>(string root) where T : class
 
     // The readable pairs in the order in which they were found. A result may depend on a pair that was assumed readable
     // and then fails. So when a pair fails, all pairs that were found since its comparison began are forgotten.
-    private readonly List<(T Reader, T Writer)> _assumed = [];
+    private readonly List<(T Reader, T Writer)> _assumedReadable = [];
     private readonly HashSet<(T Reader, T Writer)> _reported = [];
     private readonly List<string> _problems = [];
     private readonly List<string> _path = [];
@@ -83,20 +83,20 @@ internal abstract class Comparison<T>(string root) where T : class
             _reported.Add(pair);
         }
 
-        var earlierAssumptions = _assumed.Count;
-        _assumed.Add(pair);
+        var earlierAssumptions = _assumedReadable.Count;
+        _assumedReadable.Add(pair);
         _results[pair] = true;
         if (Compare(reader, writer))
         {
             return true;
         }
 
-        foreach (var assumed in _assumed.Skip(earlierAssumptions))
+        foreach (var assumed in _assumedReadable.Skip(earlierAssumptions))
         {
             _results.Remove(assumed);
         }
 
-        _assumed.RemoveRange(earlierAssumptions, _assumed.Count - earlierAssumptions);
+        _assumedReadable.RemoveRange(earlierAssumptions, _assumedReadable.Count - earlierAssumptions);
         _results[pair] = false;
         return false;
     }

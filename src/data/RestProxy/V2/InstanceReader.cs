@@ -240,7 +240,7 @@ internal sealed partial class InstanceReader : IAsyncDisposable
         while (_isSubscribed)
         {
             // Pause if records are already buffered. A paused consumer still takes part in rebalances.
-            SetPaused(Progress.HasReady);
+            SetPaused(Progress.HasBufferedRecords);
             Progress.BufferRecords(await _consumer.NextBatchAsync(stop));
         }
     }

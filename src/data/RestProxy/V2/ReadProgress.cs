@@ -19,7 +19,7 @@ internal sealed class ReadProgress
     /// <summary>For each revoked partition, where reading continues if it is assigned again.</summary>
     private readonly Dictionary<TopicPartition, long> _resumeOffsets = [];
 
-    public bool HasReady
+    public bool HasBufferedRecords
     {
         get
         {

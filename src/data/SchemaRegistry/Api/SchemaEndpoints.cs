@@ -57,7 +57,7 @@ internal sealed class SchemaEndpoints(RegistryLog log, SchemaReader reader, Resp
     private async Task GetByGuidAsync(HttpContext context)
     {
         var guid = ParseGuid(context);
-        var state = log.State.FindId(guid) is null ? await log.ReadWithAsync(guid, context.RequestAborted) : log.State;
+        var state = log.State.FindId(guid) is null ? await log.ReadStateWithGuidAsync(guid, context.RequestAborted) : log.State;
         if (state.FindId(guid) is not { } id)
         {
             throw RegistryErrors.SchemaNotFound(guid);

@@ -40,7 +40,7 @@ internal sealed record Dek(
 /// <summary>The keys at one offset of their topic. Immutable.</summary>
 internal sealed record KeyState
 {
-    private const int KeyParts = 4;
+    private const int DekKeyPartCount = 4;
 
     public static KeyState Empty { get; } = new();
 
@@ -118,5 +118,5 @@ internal sealed record KeyState
         new("It is another encryption key than the record's key names.");
 
     private static (string Kek, string Subject) ParseKekAndSubject(RecordKey key) =>
-        key.Subject?.Split('/', KeyParts) is [_, _, var kek, var subject] ? (kek, subject) : ("", "");
+        key.Subject?.Split('/', DekKeyPartCount) is [_, _, var kek, var subject] ? (kek, subject) : ("", "");
 }

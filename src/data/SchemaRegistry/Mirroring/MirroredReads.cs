@@ -30,7 +30,7 @@ internal static partial class MirroredReads
     }
 
     /// <inheritdoc cref="ReadStateWithSchemaAsync(RegistryLog, ContextId, CancellationToken)"/>
-    public static Task<RegistryState> ReadWithAsync(this RegistryLog log, Guid guid, CancellationToken cancellation) =>
+    public static Task<RegistryState> ReadStateWithGuidAsync(this RegistryLog log, Guid guid, CancellationToken cancellation) =>
         log.ReadStateWithSchemaAsync(state => state.FindId(guid) is not null, $"schemas/guids/{guid}", cancellation);
 
     /// <summary>
@@ -81,7 +81,7 @@ internal static partial class MirroredReads
         state = log.State;
         if (!hasSchema(state) && failure is not null)
         {
-            throw RegistryErrors.SourceNotAsked(failure);
+            throw RegistryErrors.SourceUnavailable(failure);
         }
 
         return state;

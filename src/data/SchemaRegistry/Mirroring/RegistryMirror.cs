@@ -21,7 +21,7 @@ public sealed record SchemaNote(string Subject, string Text, bool IsConflict = f
 public sealed class RegistryMirror
 {
     /// <summary>Once a cluster has had a mirror, its own schema ids start here, far above the source's ids.</summary>
-    internal const int FirstOwnId = 10_000_000;
+    internal const int FirstLocalId = 10_000_000;
 
     /// <summary>
     /// The minimum distance between the highest id and a new local id. The source continues numbering from the highest
@@ -81,7 +81,7 @@ public sealed class RegistryMirror
             notes.AddRange(await CopyVersionsBackToSourceAsync(versions, returns, cancellation));
         }
 
-        foreach (var (version, number) in copy.Moved)
+        foreach (var (version, number) in copy.Renumbered)
         {
             var text = $"Version {version.Version} of the source is version {number} here, where its number was taken. "
                 + "Its id is the same.";
@@ -119,7 +119,7 @@ public sealed class RegistryMirror
             return next;
         }
 
-        var lowest = Math.Max(next - 1L, FirstOwnId) + IdGap;
+        var lowest = Math.Max(next - 1L, FirstLocalId) + IdGap;
         var distanceToSlot = (slot.Value - (lowest % IdGap) + IdGap) % IdGap;
         var id = lowest + distanceToSlot;
         return id <= int.MaxValue ? (int)id : -1;
@@ -282,7 +282,7 @@ public sealed class RegistryMirror
         return version.Version;
     }
 
-    private static bool HasLocalId(SchemaVersion version) => version.Id >= FirstOwnId;
+    private static bool HasLocalId(SchemaVersion version) => version.Id >= FirstLocalId;
 
     private static ContextId GetContextId(SchemaVersion version) =>
         new(SubjectName.ContextOf(version.Subject), version.Id);
@@ -372,7 +372,7 @@ public sealed class RegistryMirror
         var highestSourceIds = versions.GroupBy(version => SubjectName.ContextOf(version.Subject))
             .ToDictionary(group => group.Key, group => group.Max(version => version.Id));
         var idsAtRisk = _log.State.ById
-            .Where(pair => pair.Key.Id < FirstOwnId)
+            .Where(pair => pair.Key.Id < FirstLocalId)
             .Where(pair => pair.Key.Id > highestSourceIds.GetValueOrDefault(pair.Key.Context));
         foreach (var context in idsAtRisk.GroupBy(pair => pair.Key.Context))
         {

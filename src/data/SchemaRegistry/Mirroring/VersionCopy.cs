@@ -20,7 +20,7 @@ internal sealed class VersionCopy(IEnumerable<SchemaVersion> sourceVersions, Fun
     public List<(SchemaVersion Version, string Reason)> Refused { get; } = [];
 
     /// <summary>The versions that have another number in the other registry.</summary>
-    public IEnumerable<(SubjectVersion Version, int Number)> Moved =>
+    public IEnumerable<(SubjectVersion Version, int Number)> Renumbered =>
         _targetNumbers
             .Where(pair => pair.Value is { } number && number != pair.Key.Version)
             .Select(pair => (pair.Key, pair.Value!.Value));

@@ -8,7 +8,7 @@ namespace Milena.SchemaRegistry.Rules;
 internal static class SettingChanges
 {
     /// <summary>The name of each setting in requests, and its name in responses and records.</summary>
-    private static readonly (string InRequest, string Stored)[] Names =
+    private static readonly (string InRequest, string Stored)[] SettingNames =
     [
         ("alias", "alias"),
         ("normalize", "normalize"),
@@ -24,7 +24,7 @@ internal static class SettingChanges
     ];
 
     /// <summary>Settings of Confluent's registry that would change nothing here.</summary>
-    private static readonly string[] Unsupported = ["aliasForDeks", "validateNewSchemas"];
+    private static readonly string[] UnsupportedSettings = ["aliasForDeks", "validateNewSchemas"];
 
     /// <param name="request">Settings that it omits stay unchanged, and those that it sets to null are removed.</param>
     /// <returns>The resulting settings.</returns>
@@ -57,7 +57,7 @@ internal static class SettingChanges
     {
         var stored = JsonSerializer.SerializeToNode(config, RegistryJson.Relaxed.SubjectConfig)!.AsObject();
         var request = new JsonObject();
-        foreach (var (requestName, storedName) in Names)
+        foreach (var (requestName, storedName) in SettingNames)
         {
             if (stored.TryGetPropertyValue(storedName, out var value))
             {
@@ -157,7 +157,7 @@ internal static class SettingChanges
             throw RegistryErrors.Malformed("settings are a JSON object");
         }
 
-        foreach (var name in Unsupported)
+        foreach (var name in UnsupportedSettings)
         {
             if (request.TryGetProperty(name, out var value) && value.ValueKind != JsonValueKind.Null)
             {
@@ -168,7 +168,7 @@ internal static class SettingChanges
         var settings = JsonSerializer.SerializeToNode(old, RegistryJson.Relaxed.SubjectConfig)!.AsObject();
         try
         {
-            foreach (var (requestName, storedName) in Names)
+            foreach (var (requestName, storedName) in SettingNames)
             {
                 // Also accept the name that responses and records use, because clients may send those back unchanged.
                 if (request.TryGetProperty(requestName, out var value) || request.TryGetProperty(storedName, out value))

@@ -29,7 +29,7 @@ internal sealed class ChangeGroup
     public bool IsEmpty => _changes.TrueForAll(change => change.Done.IsCompleted);
 
     /// <summary>How many changes have records in the write.</summary>
-    public int Writers => _decided.Count(entry => entry.Writes);
+    public int WritingChangeCount => _decided.Count(entry => entry.Writes);
 
     /// <summary>
     /// Begins a round (one cycle of read, decide and write) by taking changes from the queue. Read the state after this

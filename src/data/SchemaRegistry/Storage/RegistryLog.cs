@@ -45,7 +45,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly StartupGate _startup = new();
     private MilenaClient? _client;
-    private Task _running = Task.CompletedTask;
+    private Task _backgroundLoops = Task.CompletedTask;
     private bool _createsTopic;
     private Task _oldReaderDisposals = Task.CompletedTask;
     private volatile Source _source = new(Reader: null, Lost: null);
@@ -79,7 +79,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
         _client = client;
         _createsTopic = createTopic;
         var loop = SupervisedLoop.Restarts((error, pause) => LoopFailed(Logger, error, _options.Topic, pause));
-        _running = Task.WhenAll(
+        _backgroundLoops = Task.WhenAll(
             loop.Start(WatchTopicAsync, _stopping.Token),
             loop.On(ServiceThreads.Scheduler).Start(WriteChangesAsync, _stopping.Token));
     }
@@ -206,7 +206,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _running;
+        await _backgroundLoops;
         _startup.Cancel();
         await _oldReaderDisposals;
         if (_source.Reader is { } reader)
@@ -308,7 +308,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
             return effectiveRecords == records.Count;
         }
         catch (ClientException e)
-            when (e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge && _group.Writers == 1)
+            when (e.Code is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge && _group.WritingChangeCount == 1)
         {
             throw RegistryErrors.SchemaTooLarge(await FindMaxBytesAsync(cancellation), e);
         }
@@ -523,7 +523,7 @@ internal sealed partial class RegistryLog : IAsyncDisposable
     }
 
     /// <summary>
-    /// Queues an empty change to trigger a write round, which rewrites the <see cref="TopicReplay.Unsettled"/> keys.
+    /// Queues an empty change to trigger a write round, which rewrites the <see cref="TopicReplay.UnsettledKeys"/> keys.
     /// The registry that lost the write race normally does that, but it may have stopped.
     /// </summary>
     private void RequestUnsettledKeyRewrite() => _changes.Writer.TryWrite(new PendingChange(_ => []));

@@ -77,7 +77,7 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
     /// <summary>Writes records that were decided on a state, and reads them back. One call at a time.</summary>
     /// <returns>
     /// The number of leading records that took effect. Records that land after another registry's write are ignored.
-    /// Negative if even some of the preceding rewrites of <see cref="TopicReplay.Unsettled"/> keys were ignored.
+    /// Negative if even some of the preceding rewrites of <see cref="TopicReplay.UnsettledKeys"/> keys were ignored.
     /// </returns>
     /// <exception cref="ClientException">
     /// The cluster rejects the records, or the topic was deleted and recreated.
@@ -86,7 +86,7 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         RegistryState state, IReadOnlyList<KeyValuePair<RecordKey, byte[]?>> records, CancellationToken cancellation)
     {
         // First rewrite the true values of unsettled keys, unless one of the new records has the same key.
-        var corrections = _replay.Unsettled
+        var corrections = _replay.UnsettledKeys
             .Except(records.Select(record => record.Key))
             .Select(key => KeyValuePair.Create(key, state.SerializeValue(key)));
         var batch = corrections.Concat(records).ToList();
@@ -134,7 +134,7 @@ internal sealed partial class SchemasTopicFollower : IAsyncDisposable
         _replay.MoveTo(nextOffset);
         _state = _replay.State;
         var previousCount = _unsettledKeyCount;
-        _unsettledKeyCount = _replay.Unsettled.Count;
+        _unsettledKeyCount = _replay.UnsettledKeys.Count;
         if (_unsettledKeyCount > previousCount)
         {
             _onUnsettledKey();

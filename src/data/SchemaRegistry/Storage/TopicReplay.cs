@@ -20,7 +20,7 @@ namespace Milena.SchemaRegistry.Storage;
 ///          applied     ignored     applied
 /// </code>
 /// The check needs only the record itself, so compaction does not change its result. However, compaction keeps the last
-/// record of a key, which may be an ignored one. Such a key is in <see cref="Unsettled"/> until a registry rewrites its
+/// record of a key, which may be an ignored one. Such a key is in <see cref="UnsettledKeys"/> until a registry rewrites its
 /// correct value. The header also holds the topic id, so that the check is skipped in a copy of the topic, where offsets
 /// differ. Records without the header, such as those of Confluent's registry, are always applied.
 /// </remarks>
@@ -37,7 +37,7 @@ internal sealed class TopicReplay(Guid topicId)
     public RegistryState State { get; private set; } = new();
 
     /// <summary>The keys whose last record was ignored, because it lost a write race.</summary>
-    public ImmutableHashSet<RecordKey> Unsettled { get; private set; } = [];
+    public ImmutableHashSet<RecordKey> UnsettledKeys { get; private set; } = [];
 
     /// <summary>Serializes a key exactly as it already appears in the topic, so that compaction matches it.</summary>
     public byte[] GetKeyBytes(RecordKey key) => _nonCanonicalKeyBytes.GetValueOrDefault(key) ?? key.ToBytes();
@@ -65,11 +65,11 @@ internal sealed class TopicReplay(Guid topicId)
 
         if (!IsAtExpectedOffset(record))
         {
-            Unsettled = Unsettled.Add(key);
+            UnsettledKeys = UnsettledKeys.Add(key);
             return null;
         }
 
-        Unsettled = Unsettled.Remove(key);
+        UnsettledKeys = UnsettledKeys.Remove(key);
         if (!keyBytes.AsSpan().SequenceEqual(key.ToBytes()))
         {
             _nonCanonicalKeyBytes = _nonCanonicalKeyBytes.SetItem(key, keyBytes);

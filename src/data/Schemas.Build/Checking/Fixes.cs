@@ -3,7 +3,7 @@ namespace Milena.Schemas.Build.Checking;
 /// <summary>Says what to change in a schema so that a problem goes away.</summary>
 internal static class Fixes
 {
-    private const string NewField = "Keep the type, and add a field with another name for the new one.";
+    private const string AddNewFieldFix = "Keep the type, and add a field with another name for the new one.";
 
     /// <returns>The suggested fix, followed by the error with which a registry would reject the schema.</returns>
     public static string Describe(Incompatibility problem, bool readerIsOlder) =>
@@ -21,9 +21,9 @@ internal static class Fixes
         "MISSING_ENUM_SYMBOLS" when readerIsOlder =>
             "Give the enum a \"default\" now, and add symbols in a later version.",
         "MISSING_ENUM_SYMBOLS" => "Keep the symbols, or give the enum a \"default\".",
-        "MISSING_UNION_BRANCH" when readerIsOlder => NewField,
+        "MISSING_UNION_BRANCH" when readerIsOlder => AddNewFieldFix,
         "MISSING_UNION_BRANCH" => "Keep every type that the field had.",
-        "TYPE_MISMATCH" or "FIXED_SIZE_MISMATCH" => NewField,
+        "TYPE_MISMATCH" or "FIXED_SIZE_MISMATCH" => AddNewFieldFix,
 
         // Protobuf
         "PACKAGE_CHANGED" => "Keep the package. 'option csharp_namespace' changes the namespace in C# alone.",
@@ -71,7 +71,7 @@ internal static class Fixes
 
         if (type.Contains("TYPE", StringComparison.Ordinal))
         {
-            return (Forward: NewField, Backward: NewField);
+            return (Forward: AddNewFieldFix, Backward: AddNewFieldFix);
         }
 
         return (

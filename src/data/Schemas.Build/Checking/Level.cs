@@ -6,10 +6,10 @@ internal sealed record EarlierVersion(string Name, ParsedSchema Schema);
 /// <summary>A registry compatibility level. It defines which schema versions must read each other's data.</summary>
 internal sealed record Level(string Name)
 {
-    private static readonly string[] All =
+    private static readonly string[] ValidNames =
         ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 
-    public static string Names => string.Join(", ", All);
+    public static string Names => string.Join(", ", ValidNames);
 
     public bool IsNone => Name == "NONE";
 
@@ -20,7 +20,7 @@ internal sealed record Level(string Name)
     public static Level? Parse(string? name)
     {
         var upperCaseName = name?.ToUpperInvariant() ?? "";
-        return All.Contains(upperCaseName) ? new Level(upperCaseName) : null;
+        return ValidNames.Contains(upperCaseName) ? new Level(upperCaseName) : null;
     }
 
     /// <summary>Reports each problem once, for the newest version that has it.</summary>

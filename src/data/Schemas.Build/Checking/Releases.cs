@@ -61,7 +61,7 @@ internal sealed class Releases
     /// Warns about released files that the project no longer has. Versions are matched by file name, so a renamed file
     /// would otherwise skip the compatibility check unnoticed.
     /// </summary>
-    public void WarnOfMissing(IReadOnlyList<SchemaFile> files)
+    public void WarnOfMissingFiles(IReadOnlyList<SchemaFile> files)
     {
         foreach (var old in NewestReleaseFiles.ExceptBy(files.Select(file => file.Name), old => old.Name))
         {

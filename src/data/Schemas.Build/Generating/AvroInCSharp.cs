@@ -8,7 +8,7 @@ namespace Milena.Schemas.Build.Generating;
 /// <summary>The C# types of Avro types, and the expressions for their defaults.</summary>
 internal static class AvroInCSharp
 {
-    private const string Generic = "global::System.Collections.Generic";
+    private const string GenericNamespace = "global::System.Collections.Generic";
     private const string Decimal = "decimal";
     private const string Guid = "global::System.Guid";
     private const string Date = "global::System.DateOnly";
@@ -96,8 +96,8 @@ internal static class AvroInCSharp
             AvroKind.Boolean => "bool",
             AvroKind.Bytes or AvroKind.Fixed => "byte[]",
             AvroKind.Record or AvroKind.Enum => FormatQualifiedName(type),
-            AvroKind.Array => $"{Generic}.IReadOnlyList<{FormatType(type.Parts[0], isLogical)}>",
-            AvroKind.Map => $"{Generic}.IReadOnlyDictionary<string, {FormatType(type.Parts[0], isLogical)}>",
+            AvroKind.Array => $"{GenericNamespace}.IReadOnlyList<{FormatType(type.Parts[0], isLogical)}>",
+            AvroKind.Map => $"{GenericNamespace}.IReadOnlyDictionary<string, {FormatType(type.Parts[0], isLogical)}>",
             _ => type.KindName,
         };
     }
@@ -144,7 +144,7 @@ internal static class AvroInCSharp
     {
         var entries = map.Members.Select(
             member => $"[{ToStringLiteral(member.Key)}] = {FormatValue(valueType, member.Value, isLogical)}");
-        return FormatObjectInitializer($"{Generic}.Dictionary<string, {FormatType(valueType, isLogical)}>", entries);
+        return FormatObjectInitializer($"{GenericNamespace}.Dictionary<string, {FormatType(valueType, isLogical)}>", entries);
     }
 
     private static string FormatRecordValue(AvroType type, JsonData record, bool isLogical)

@@ -16,7 +16,7 @@ internal static partial class CelFormats
     private const int MaxHostLength = 253;
     private const int MaxMailboxLength = 64;
 
-    private static readonly IdnMapping International = new();
+    private static readonly IdnMapping Idn = new();
 
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
@@ -55,7 +55,7 @@ internal static partial class CelFormats
     {
         try
         {
-            var name = International.GetAscii(text);
+            var name = Idn.GetAscii(text);
             return name.Length <= MaxHostLength && Host().IsMatch(name);
         }
         catch (ArgumentException)

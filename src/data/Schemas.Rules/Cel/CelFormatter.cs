@@ -67,7 +67,7 @@ internal static partial class CelFormatter
         {
             null => "null",
             bool flag => flag ? "true" : "false",
-            double number when double.IsFinite(number) => JsonataText.OfNumber(number),
+            double number when double.IsFinite(number) => JsonataText.FormatNumber(number),
             byte[] bytes => Encoding.UTF8.GetString(bytes),
             DateTimeOffset time => CelTimes.TextOf(time),
             TimeSpan duration => CelTimes.TextOf(duration),

@@ -21,11 +21,11 @@ internal static class CelFunctions
     private static readonly ConcurrentDictionary<string, RegularExpression> PatternCache = new();
 
     /// <summary>Each function takes the array of its arguments, and returns null if no overload accepts them.</summary>
-    private static readonly Dictionary<string, Func<object?[], object?>> Basic = new()
+    private static readonly Dictionary<string, Func<object?[], object?>> CoreFunctions = new()
     {
         ["size"] = static a => a switch
         {
-            [string text] => CelStrings.LengthOf(text),
+            [string text] => CelStrings.CountCodePoints(text),
             [byte[] bytes] => (long)bytes.Length,
             [ValueMap map] => (long)map.Count,
             [IReadOnlyList<object?> list] => (long)list.Count,
@@ -94,8 +94,8 @@ internal static class CelFunctions
         },
     };
 
-    private static readonly Dictionary<string, Func<object?[], object?>> All =
-        new[] { Basic, CelStrings.Functions, CelTimes.Functions, CelFormats.Functions }.SelectMany(
+    private static readonly Dictionary<string, Func<object?[], object?>> FunctionsByName =
+        new[] { CoreFunctions, CelStrings.Functions, CelTimes.Functions, CelFormats.Functions }.SelectMany(
             functions => functions).ToDictionary();
 
     /// <param name="arguments">For a method call, the receiver is the first argument.</param>
@@ -107,7 +107,7 @@ internal static class CelFunctions
             return new CelNode(operand.Evaluate);
         }
 
-        var function = All.GetValueOrDefault(name) ?? throw new CelException($"There is no function '{name}'.");
+        var function = FunctionsByName.GetValueOrDefault(name) ?? throw new CelException($"There is no function '{name}'.");
         return new CelNode(scope =>
         {
             var values = new object?[arguments.Count];

@@ -24,9 +24,9 @@ internal readonly record struct CelToken(CelTokenKind Kind, string Text, int At,
 /// <summary>Splits a CEL expression into tokens: names, literals and operators.</summary>
 internal sealed class CelLexer(string text)
 {
-    private static readonly string[] Signs = ["&&", "||", "==", "!=", "<=", ">="];
+    private static readonly string[] TwoCharacterOperators = ["&&", "||", "==", "!=", "<=", ">="];
 
-    private int _at;
+    private int _position;
 
     public static List<CelToken> Read(string text)
     {
@@ -40,18 +40,18 @@ internal sealed class CelLexer(string text)
         return tokens;
     }
 
-    private char Peek(int ahead = 0) => _at + ahead < text.Length ? text[_at + ahead] : '\0';
+    private char Peek(int ahead = 0) => _position + ahead < text.Length ? text[_position + ahead] : '\0';
 
     private CelToken ReadToken()
     {
         while (char.IsWhiteSpace(Peek()) || (Peek() == '/' && Peek(1) == '/'))
         {
             // A comment ends with its line.
-            var end = Peek() == '/' ? text.IndexOf('\n', _at) : _at;
-            _at = end < 0 ? text.Length : end + 1;
+            var end = Peek() == '/' ? text.IndexOf('\n', _position) : _position;
+            _position = end < 0 ? text.Length : end + 1;
         }
 
-        var start = _at;
+        var start = _position;
         if (start == text.Length)
         {
             return new CelToken(CelTokenKind.End, "the end", start);
@@ -66,10 +66,10 @@ internal sealed class CelLexer(string text)
         {
             while (char.IsAsciiLetterOrDigit(Peek()) || Peek() == '_')
             {
-                _at++;
+                _position++;
             }
 
-            return new CelToken(CelTokenKind.Name, text[start.._at], start);
+            return new CelToken(CelTokenKind.Name, text[start.._position], start);
         }
 
         if (Peek() == '`')
@@ -80,7 +80,7 @@ internal sealed class CelLexer(string text)
                 throw CreateSyntaxError(start, "a name in backticks has no end");
             }
 
-            _at = end + 1;
+            _position = end + 1;
             return new CelToken(CelTokenKind.QuotedName, text[(start + 1)..end], start);
         }
 
@@ -89,9 +89,9 @@ internal sealed class CelLexer(string text)
             return ReadNumber(start);
         }
 
-        var sign = Array.Find(Signs, item => string.CompareOrdinal(text, start, item, 0, 2) == 0)
+        var sign = Array.Find(TwoCharacterOperators, item => string.CompareOrdinal(text, start, item, 0, 2) == 0)
             ?? text[start].ToString();
-        _at += sign.Length;
+        _position += sign.Length;
         return new CelToken(CelTokenKind.Sign, sign, start);
     }
 
@@ -99,13 +99,13 @@ internal sealed class CelLexer(string text)
     {
         if (Peek() == '0' && Peek(1) is 'x' or 'X')
         {
-            _at += 2;
+            _position += 2;
             while (char.IsAsciiHexDigit(Peek()))
             {
-                _at++;
+                _position++;
             }
 
-            return CreateIntegerToken(start, text[(start + 2).._at], NumberStyles.AllowHexSpecifier);
+            return CreateIntegerToken(start, text[(start + 2).._position], NumberStyles.AllowHexSpecifier);
         }
 
         var isInteger = true;
@@ -113,10 +113,10 @@ internal sealed class CelLexer(string text)
         {
             isInteger &= char.IsAsciiDigit(Peek());
             var isSignedExponent = Peek() is 'e' or 'E' && Peek(1) is '+' or '-';
-            _at += isSignedExponent ? 2 : 1;
+            _position += isSignedExponent ? 2 : 1;
         }
 
-        var digits = text[start.._at];
+        var digits = text[start.._position];
         if (isInteger)
         {
             return CreateIntegerToken(start, digits, NumberStyles.None);
@@ -139,19 +139,19 @@ internal sealed class CelLexer(string text)
     {
         if (!ulong.TryParse(digits, style, CultureInfo.InvariantCulture, out var number))
         {
-            throw CreateSyntaxError(start, $"'{text[start.._at]}' is no number of 64 bits");
+            throw CreateSyntaxError(start, $"'{text[start.._position]}' is no number of 64 bits");
         }
 
         if (Peek() is 'u' or 'U')
         {
-            _at++;
+            _position++;
             return new CelToken(CelTokenKind.Literal, digits, start, number);
         }
 
         return number switch
         {
             <= long.MaxValue => new CelToken(CelTokenKind.Literal, digits, start, (long)number),
-            1UL << 63 => new CelToken(CelTokenKind.Literal, digits, start, CelParser.SmallestWithoutSign),
+            1UL << 63 => new CelToken(CelTokenKind.Literal, digits, start, CelParser.MinInt64MagnitudeMarker),
             _ => throw CreateSyntaxError(start, $"'{digits}' is no int of 64 bits"),
         };
     }
@@ -167,23 +167,23 @@ internal sealed class CelLexer(string text)
             length++;
         }
 
-        return Peek(length) is '"' or '\'' ? text.Substring(_at, length).ToLowerInvariant() : null;
+        return Peek(length) is '"' or '\'' ? text.Substring(_position, length).ToLowerInvariant() : null;
     }
 
     private object ReadString(string prefix)
     {
-        var start = _at;
-        _at += prefix.Length;
+        var start = _position;
+        _position += prefix.Length;
         var isTripleQuoted = Peek(1) == Peek() && Peek(2) == Peek();
         var quote = new string(Peek(), isTripleQuoted ? 3 : 1);
-        _at += quote.Length;
+        _position += quote.Length;
         var isBytes = prefix.Contains('b', StringComparison.Ordinal);
         var isRaw = prefix.Contains('r', StringComparison.Ordinal);
         var characters = new StringBuilder();
         var bytes = new List<byte>();
-        while (string.CompareOrdinal(text, _at, quote, 0, quote.Length) != 0)
+        while (string.CompareOrdinal(text, _position, quote, 0, quote.Length) != 0)
         {
-            if (_at >= text.Length || (quote.Length == 1 && Peek() is '\n' or '\r'))
+            if (_position >= text.Length || (quote.Length == 1 && Peek() is '\n' or '\r'))
             {
                 throw CreateSyntaxError(start, "a string has no end");
             }
@@ -195,7 +195,7 @@ internal sealed class CelLexer(string text)
                 {
                     if (code > byte.MaxValue)
                     {
-                        throw CreateSyntaxError(_at, "an escape is larger than a byte");
+                        throw CreateSyntaxError(_position, "an escape is larger than a byte");
                     }
 
                     bytes.Add((byte)code);
@@ -204,7 +204,7 @@ internal sealed class CelLexer(string text)
                 {
                     if (!Rune.TryCreate(code, out var rune))
                     {
-                        throw CreateSyntaxError(_at, "an escape is no character");
+                        throw CreateSyntaxError(_position, "an escape is no character");
                     }
 
                     Add(rune);
@@ -212,13 +212,13 @@ internal sealed class CelLexer(string text)
             }
             else
             {
-                Rune.DecodeFromUtf16(text.AsSpan(_at), out var rune, out var length);
-                _at += length;
+                Rune.DecodeFromUtf16(text.AsSpan(_position), out var rune, out var length);
+                _position += length;
                 Add(rune);
             }
         }
 
-        _at += quote.Length;
+        _position += quote.Length;
         return isBytes ? bytes.ToArray() : characters.ToString();
 
         void Add(Rune rune)
@@ -238,9 +238,9 @@ internal sealed class CelLexer(string text)
     /// <returns>The escaped value, and whether it is a hex or octal escape, which is one byte in a bytes literal.</returns>
     private (int Code, bool IsByte) ReadEscape()
     {
-        var at = _at;
+        var at = _position;
         var letter = Peek(1);
-        _at += 2;
+        _position += 2;
         return letter switch
         {
             'a' => ('\a', IsByte: false),
@@ -261,7 +261,7 @@ internal sealed class CelLexer(string text)
 
         int ReadDigits(int count, int radix)
         {
-            var digits = text.AsSpan(_at, Math.Min(count, text.Length - _at));
+            var digits = text.AsSpan(_position, Math.Min(count, text.Length - _position));
             var value = 0L;
             foreach (var digit in digits)
             {
@@ -274,7 +274,7 @@ internal sealed class CelLexer(string text)
                 value = value * radix + number;
             }
 
-            _at += count;
+            _position += count;
             if (digits.Length != count || value > 0x10FFFF)
             {
                 throw CreateSyntaxError(at, "an escape is no character");

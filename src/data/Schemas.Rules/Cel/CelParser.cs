@@ -15,10 +15,10 @@ internal sealed class CelParser
     private const int MaxOperations = 1000;
 
     /// <summary>The marker for the literal 9223372036854775808, which is a valid int only after a minus sign.</summary>
-    public static readonly object SmallestWithoutSign = new();
+    public static readonly object MinInt64MagnitudeMarker = new();
 
     private readonly List<CelToken> _tokens;
-    private int _next;
+    private int _tokenIndex;
     private int _depth;
     private int _operations;
 
@@ -34,7 +34,7 @@ internal sealed class CelParser
 
         var parser = new CelParser(text);
         var node = parser.ReadExpression();
-        if (parser.Token.Kind != CelTokenKind.End)
+        if (parser.CurrentToken.Kind != CelTokenKind.End)
         {
             throw parser.CreateUnexpectedTokenError();
         }
@@ -42,17 +42,17 @@ internal sealed class CelParser
         return node;
     }
 
-    private CelToken Token => _tokens[_next];
+    private CelToken CurrentToken => _tokens[_tokenIndex];
 
     private CelException CreateUnexpectedTokenError() =>
-        new($"The expression is no CEL: '{Token.Text}' is not expected at character {Token.At + 1}.");
+        new($"The expression is no CEL: '{CurrentToken.Text}' is not expected at character {CurrentToken.At + 1}.");
 
-    private bool TryReadSign(string symbol)
+    private bool TryReadSymbol(string symbol)
     {
-        var isNext = Token.Kind == CelTokenKind.Sign && Token.Text == symbol;
+        var isNext = CurrentToken.Kind == CelTokenKind.Sign && CurrentToken.Text == symbol;
         if (isNext)
         {
-            _next++;
+            _tokenIndex++;
         }
 
         return isNext;
@@ -60,7 +60,7 @@ internal sealed class CelParser
 
     private bool TryReadOperation(string sign)
     {
-        if (!TryReadSign(sign))
+        if (!TryReadSymbol(sign))
         {
             return false;
         }
@@ -78,35 +78,35 @@ internal sealed class CelParser
         }
     }
 
-    private void RequireSign(string sign)
+    private void RequireSymbol(string sign)
     {
-        if (!TryReadSign(sign))
+        if (!TryReadSymbol(sign))
         {
             throw new CelException(
-                $"The expression is no CEL: '{sign}' is missing before '{Token.Text}', at character {Token.At + 1}.");
+                $"The expression is no CEL: '{sign}' is missing before '{CurrentToken.Text}', at character {CurrentToken.At + 1}.");
         }
     }
 
     private string ReadName()
     {
-        var name = Token;
+        var name = CurrentToken;
         if (name.Kind != CelTokenKind.Name)
         {
             throw CreateUnexpectedTokenError();
         }
 
-        _next++;
+        _tokenIndex++;
         return name.Text;
     }
 
     private string ReadFieldName()
     {
-        if (Token.Kind != CelTokenKind.QuotedName)
+        if (CurrentToken.Kind != CelTokenKind.QuotedName)
         {
             return ReadName();
         }
 
-        return _tokens[_next++].Text;
+        return _tokens[_tokenIndex++].Text;
     }
 
     private void EnterNestingLevel()
@@ -122,10 +122,10 @@ internal sealed class CelParser
     {
         EnterNestingLevel();
         var condition = ReadOr();
-        if (TryReadSign("?"))
+        if (TryReadSymbol("?"))
         {
             var then = ReadOr();
-            RequireSign(":");
+            RequireSymbol(":");
             var otherwise = ReadExpression();
             var test = condition;
             condition = new CelNode(scope => test.Evaluate(scope) switch
@@ -165,7 +165,7 @@ internal sealed class CelParser
     private CelNode ReadRelation()
     {
         var left = ReadSum();
-        while (Token is { Kind: CelTokenKind.Sign, Text: "==" or "!=" or "<" or "<=" or ">" or ">=" }
+        while (CurrentToken is { Kind: CelTokenKind.Sign, Text: "==" or "!=" or "<" or "<=" or ">" or ">=" }
             or { Kind: CelTokenKind.Name, Text: "in" })
         {
             left = ReadOperation(left, ReadSum);
@@ -177,7 +177,7 @@ internal sealed class CelParser
     private CelNode ReadSum()
     {
         var left = ReadProduct();
-        while (Token is { Kind: CelTokenKind.Sign, Text: "+" or "-" })
+        while (CurrentToken is { Kind: CelTokenKind.Sign, Text: "+" or "-" })
         {
             left = ReadOperation(left, ReadProduct);
         }
@@ -188,7 +188,7 @@ internal sealed class CelParser
     private CelNode ReadProduct()
     {
         var left = ReadUnary();
-        while (Token is { Kind: CelTokenKind.Sign, Text: "*" or "/" or "%" })
+        while (CurrentToken is { Kind: CelTokenKind.Sign, Text: "*" or "/" or "%" })
         {
             left = ReadOperation(left, ReadUnary);
         }
@@ -198,7 +198,7 @@ internal sealed class CelParser
 
     private CelNode ReadOperation(CelNode left, Func<CelNode> readRight)
     {
-        var apply = CelOperators.Find(_tokens[_next++].Text);
+        var apply = CelOperators.Find(_tokens[_tokenIndex++].Text);
         CountOperation();
         var right = readRight();
         return new CelNode(scope => apply(left.Evaluate(scope), right.Evaluate(scope)));
@@ -206,17 +206,17 @@ internal sealed class CelParser
 
     private CelNode ReadUnary()
     {
-        var sign = Token;
+        var sign = CurrentToken;
         if (sign is not { Kind: CelTokenKind.Sign, Text: "!" or "-" })
         {
             return ReadMember();
         }
 
-        _next++;
-        if (sign.Text == "-" && Token.Value == SmallestWithoutSign)
+        _tokenIndex++;
+        if (sign.Text == "-" && CurrentToken.Value == MinInt64MagnitudeMarker)
         {
-            _next++;
-            return ReadMembers(new CelNode(static _ => long.MinValue));
+            _tokenIndex++;
+            return ReadPostfixOperations(new CelNode(static _ => long.MinValue));
         }
 
         EnterNestingLevel();
@@ -230,9 +230,9 @@ internal sealed class CelParser
         return new CelNode(scope => CelOperators.Negate(operand.Evaluate(scope)));
     }
 
-    private CelNode ReadMember() => ReadMembers(ReadPrimary());
+    private CelNode ReadMember() => ReadPostfixOperations(ReadPrimary());
 
-    private CelNode ReadMembers(CelNode node)
+    private CelNode ReadPostfixOperations(CelNode node)
     {
         while (true)
         {
@@ -240,7 +240,7 @@ internal sealed class CelParser
             if (TryReadOperation("."))
             {
                 var name = ReadFieldName();
-                if (TryReadSign("("))
+                if (TryReadSymbol("("))
                 {
                     var arguments = ReadList(")");
                     if (operand.Name == "strings" && name == "quote")
@@ -271,7 +271,7 @@ internal sealed class CelParser
             else if (TryReadOperation("["))
             {
                 var index = ReadExpression();
-                RequireSign("]");
+                RequireSymbol("]");
                 node = new CelNode(scope => CelOperators.Index(operand.Evaluate(scope), index.Evaluate(scope)));
             }
             else
@@ -283,32 +283,32 @@ internal sealed class CelParser
 
     private CelNode ReadPrimary()
     {
-        if (Token is { Kind: CelTokenKind.Literal, Value: var value } && value != SmallestWithoutSign)
+        if (CurrentToken is { Kind: CelTokenKind.Literal, Value: var value } && value != MinInt64MagnitudeMarker)
         {
-            _next++;
+            _tokenIndex++;
             return new CelNode(_ => value);
         }
 
-        if (TryReadSign("("))
+        if (TryReadSymbol("("))
         {
             var inner = ReadExpression();
-            RequireSign(")");
+            RequireSymbol(")");
             // Use a new node, so that a name in parentheses does not count as a plain identifier.
             return new CelNode(inner.Evaluate);
         }
 
-        if (TryReadSign("["))
+        if (TryReadSymbol("["))
         {
             var items = ReadList("]");
             return new CelNode(scope => items.ConvertAll(item => item.Evaluate(scope)));
         }
 
-        return TryReadSign("{") ? ReadMap() : ReadIdentifierOrCall();
+        return TryReadSymbol("{") ? ReadMap() : ReadIdentifierOrCall();
     }
 
     private CelNode ReadIdentifierOrCall()
     {
-        TryReadSign(".");
+        TryReadSymbol(".");
         var name = ReadName();
         if (name is "true" or "false")
         {
@@ -321,7 +321,7 @@ internal sealed class CelParser
             return new CelNode(static _ => null);
         }
 
-        if (TryReadSign("("))
+        if (TryReadSymbol("("))
         {
             var arguments = ReadList(")");
             return name == "has" ? CelMacros.Has(arguments) : CelFunctions.Call(name, [.. arguments]);
@@ -348,12 +348,12 @@ internal sealed class CelParser
     private List<CelNode> ReadList(string end)
     {
         var items = new List<CelNode>();
-        while (!TryReadSign(end))
+        while (!TryReadSymbol(end))
         {
             items.Add(ReadExpression());
-            if (!TryReadSign(","))
+            if (!TryReadSymbol(","))
             {
-                RequireSign(end);
+                RequireSymbol(end);
                 break;
             }
         }
@@ -364,14 +364,14 @@ internal sealed class CelParser
     private CelNode ReadMap()
     {
         var members = new List<(CelNode Key, CelNode Value)>();
-        while (!TryReadSign("}"))
+        while (!TryReadSymbol("}"))
         {
             var key = ReadExpression();
-            RequireSign(":");
+            RequireSymbol(":");
             members.Add((key, ReadExpression()));
-            if (!TryReadSign(","))
+            if (!TryReadSymbol(","))
             {
-                RequireSign("}");
+                RequireSymbol("}");
                 break;
             }
         }

@@ -9,7 +9,7 @@ internal static class CelStrings
     public static Dictionary<string, Func<object?[], object?>> Functions { get; } = new()
     {
         ["charAt"] = static a =>
-            a is [string text, long at] ? GetSubstring(text, at, Math.Min(at + 1, LengthOf(text))) : null,
+            a is [string text, long at] ? GetSubstring(text, at, Math.Min(at + 1, CountCodePoints(text))) : null,
         ["indexOf"] = static a => a switch
         {
             [string text, string part] => ToCodePointPosition(text, text.IndexOf(part, StringComparison.Ordinal)),
@@ -52,7 +52,7 @@ internal static class CelStrings
         },
         ["substring"] = static a => a switch
         {
-            [string text, long from] => GetSubstring(text, from, LengthOf(text)),
+            [string text, long from] => GetSubstring(text, from, CountCodePoints(text)),
             [string text, long from, long to] => GetSubstring(text, from, to),
             _ => null,
         },
@@ -63,7 +63,7 @@ internal static class CelStrings
         ["trim"] = static a => a is [string text] ? text.Trim() : null,
     };
 
-    public static long LengthOf(string text)
+    public static long CountCodePoints(string text)
     {
         var length = 0L;
         foreach (var unused in text.EnumerateRunes())
@@ -94,7 +94,7 @@ internal static class CelStrings
         }
     }
 
-    private static long ToCodePointPosition(string text, int at) => at < 0 ? -1 : LengthOf(text[..at]);
+    private static long ToCodePointPosition(string text, int at) => at < 0 ? -1 : CountCodePoints(text[..at]);
 
     /// <summary>Converts a position in code points to a UTF-16 index.</summary>
     private static int ToUtf16Index(string text, long position)
@@ -114,7 +114,7 @@ internal static class CelStrings
 
         if (remaining != 0)
         {
-            throw new CelException($"The position {position} is none of a string of {LengthOf(text)} characters.");
+            throw new CelException($"The position {position} is none of a string of {CountCodePoints(text)} characters.");
         }
 
         return at;

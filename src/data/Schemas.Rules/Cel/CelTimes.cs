@@ -10,7 +10,7 @@ internal static partial class CelTimes
     /// <summary>
     /// The ticks of 100 ns per unit. They are decimals, because with doubles 0.57 s would come out one tick short.
     /// </summary>
-    private static readonly Dictionary<string, decimal> Units =
+    private static readonly Dictionary<string, decimal> TicksPerUnit =
         new()
         {
             ["h"] = 36_000_000_000,
@@ -85,7 +85,7 @@ internal static partial class CelTimes
         }
         var ticks = match.Groups["number"].Captures
            .Zip(match.Groups["unit"].Captures, (number, unit) =>
-               decimal.Parse(number.Value, CultureInfo.InvariantCulture) * Units[unit.Value])
+               decimal.Parse(number.Value, CultureInfo.InvariantCulture) * TicksPerUnit[unit.Value])
            .Sum();
         duration = TimeSpan.FromTicks((long)(text[0] == '-' ? -ticks : ticks));
         return true;

@@ -8,7 +8,7 @@ internal sealed record CelType(string Name)
     private const string Timestamp = "google.protobuf.Timestamp";
     private const string Duration = "google.protobuf.Duration";
 
-    private static readonly Dictionary<string, CelType> Known =
+    private static readonly Dictionary<string, CelType> BuiltInTypes =
         new[]
         {
             "null_type", "bool", "int", "uint", "double", "string", "bytes", "list", "map", "type", Timestamp, Duration,
@@ -16,12 +16,12 @@ internal sealed record CelType(string Name)
             .ToDictionary(name => name, name => new CelType(name));
 
     /// <returns>Null where there is no such type.</returns>
-    public static CelType? Find(string name) => Known.GetValueOrDefault(name);
+    public static CelType? Find(string name) => BuiltInTypes.GetValueOrDefault(name);
 
     public static CelType Of(object? value) => value switch
     {
         ValueMap { Name: { } name } => new CelType(name),
-        _ => Known[GetTypeName(value)],
+        _ => BuiltInTypes[GetTypeName(value)],
     };
 
     private static string GetTypeName(object? value) => value switch

@@ -12,7 +12,7 @@ namespace Milena.Schemas.Rules;
 /// </remarks>
 internal static class AesSiv
 {
-    private const int Block = 16;
+    private const int BlockBytes = 16;
 
     public static byte[] Encrypt(byte[] key, ReadOnlySpan<byte> associated, ReadOnlySpan<byte> plain)
     {
@@ -23,13 +23,13 @@ internal static class AesSiv
     /// <exception cref="CryptographicException">The data was changed, or encrypted with another key.</exception>
     public static byte[] Decrypt(byte[] key, ReadOnlySpan<byte> associated, ReadOnlySpan<byte> data)
     {
-        if (data.Length < Block)
+        if (data.Length < BlockBytes)
         {
             throw new AuthenticationTagMismatchException();
         }
 
-        var plain = ApplyCounterMode(key, data[..Block], data[Block..]);
-        if (!CryptographicOperations.FixedTimeEquals(ComputeSyntheticIv(key, associated, plain), data[..Block]))
+        var plain = ApplyCounterMode(key, data[..BlockBytes], data[BlockBytes..]);
+        if (!CryptographicOperations.FixedTimeEquals(ComputeSyntheticIv(key, associated, plain), data[..BlockBytes]))
         {
             throw new AuthenticationTagMismatchException();
         }
@@ -42,10 +42,10 @@ internal static class AesSiv
     {
         using var aes = Aes.Create();
         aes.Key = key[..(key.Length / 2)];
-        var sum = DoubleBlock(ComputeCmac(aes, new byte[Block])) ^ ComputeCmac(aes, associated);
-        var last = plain.Length >= Block ? plain.ToArray() : PadToBlock(plain);
-        XorLastBlock(last, plain.Length >= Block ? sum : DoubleBlock(sum));
-        var iv = new byte[Block];
+        var sum = DoubleBlock(ComputeCmac(aes, new byte[BlockBytes])) ^ ComputeCmac(aes, associated);
+        var last = plain.Length >= BlockBytes ? plain.ToArray() : PadToBlock(plain);
+        XorLastBlock(last, plain.Length >= BlockBytes ? sum : DoubleBlock(sum));
+        var iv = new byte[BlockBytes];
         BinaryPrimitives.WriteUInt128BigEndian(iv, ComputeCmac(aes, last));
         return iv;
     }
@@ -56,12 +56,12 @@ internal static class AesSiv
     private static UInt128 ComputeCmac(Aes aes, ReadOnlySpan<byte> data)
     {
         var subkey = DoubleBlock(
-            BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptEcb(new byte[Block], PaddingMode.None)));
-        var endsWithFullBlock = data.Length > 0 && data.Length % Block == 0;
+            BinaryPrimitives.ReadUInt128BigEndian(aes.EncryptEcb(new byte[BlockBytes], PaddingMode.None)));
+        var endsWithFullBlock = data.Length > 0 && data.Length % BlockBytes == 0;
         var blocks = endsWithFullBlock ? data.ToArray() : PadToBlock(data);
         XorLastBlock(blocks, endsWithFullBlock ? subkey : DoubleBlock(subkey));
         return BinaryPrimitives.ReadUInt128BigEndian(
-            aes.EncryptCbc(blocks, new byte[Block], PaddingMode.None).AsSpan(^Block));
+            aes.EncryptCbc(blocks, new byte[BlockBytes], PaddingMode.None).AsSpan(^BlockBytes));
     }
 
     /// <summary>
@@ -70,8 +70,8 @@ internal static class AesSiv
     private static byte[] ApplyCounterMode(byte[] key, ReadOnlySpan<byte> iv, ReadOnlySpan<byte> data)
     {
         var counter = BinaryPrimitives.ReadUInt128BigEndian(iv) & ~(UInt128)0x8000_0000_8000_0000;
-        var counters = new byte[(data.Length + Block - 1) / Block * Block];
-        for (var at = 0; at < counters.Length; at += Block)
+        var counters = new byte[(data.Length + BlockBytes - 1) / BlockBytes * BlockBytes];
+        for (var at = 0; at < counters.Length; at += BlockBytes)
         {
             BinaryPrimitives.WriteUInt128BigEndian(counters.AsSpan(at), counter++);
         }
@@ -92,7 +92,7 @@ internal static class AesSiv
 
     private static byte[] PadToBlock(ReadOnlySpan<byte> data)
     {
-        var padded = new byte[((data.Length / Block) + 1) * Block];
+        var padded = new byte[((data.Length / BlockBytes) + 1) * BlockBytes];
         data.CopyTo(padded);
         padded[data.Length] = 0x80;
         return padded;
@@ -100,5 +100,5 @@ internal static class AesSiv
 
     private static void XorLastBlock(Span<byte> data, UInt128 value) =>
         BinaryPrimitives.WriteUInt128BigEndian(
-            data[^Block..], BinaryPrimitives.ReadUInt128BigEndian(data[^Block..]) ^ value);
+            data[^BlockBytes..], BinaryPrimitives.ReadUInt128BigEndian(data[^BlockBytes..]) ^ value);
 }

@@ -14,23 +14,23 @@ namespace Milena.Schemas.Rules;
 /// </remarks>
 internal sealed class EncryptionRule
 {
-    public const string Payload = "ENCRYPT_PAYLOAD";
+    public const string PayloadRuleType = "ENCRYPT_PAYLOAD";
 
-    private const string ByOwner = "ENCRYPT_BY_OWNER";
-    private const string OwnerField = "encrypt.owner.field";
-    private const int VersionBytes = 5;
+    private const string ByOwnerRuleType = "ENCRYPT_BY_OWNER";
+    private const string OwnerFieldParameter = "encrypt.owner.field";
+    private const int VersionPrefixBytes = 5;
 
     private readonly SchemaRule _rule;
-    private readonly SchemaRules _set;
-    private readonly bool _writes;
+    private readonly SchemaRules _ruleSet;
+    private readonly bool _isEncrypting;
     private readonly KeyName _key;
     private readonly string? _ownerField;
 
     public EncryptionRule(SchemaRule rule, SchemaRules set, RuleMode mode)
     {
         _rule = rule;
-        _set = set;
-        _writes = mode == RuleMode.Write;
+        _ruleSet = set;
+        _isEncrypting = mode == RuleMode.Write;
         if (rule.Kind != RuleKind.Transform)
         {
             throw new FormatException("A rule that encrypts needs the kind TRANSFORM.");
@@ -52,9 +52,9 @@ internal sealed class EncryptionRule
 
         _key = new KeyName(kekName, Find("encrypt.kms.type"), Find("encrypt.kms.key.id"), algorithm, expiryDays)
         {
-            Version = _writes ? null : 1,
+            Version = _isEncrypting ? null : 1,
         };
-        _ownerField = rule.Type == ByOwner ? Require(OwnerField) : null;
+        _ownerField = rule.Type == ByOwnerRuleType ? Require(OwnerFieldParameter) : null;
 
         string? Find(string name) => set.ParameterOf(rule, name) is { Length: > 0 } value ? value : null;
 
@@ -62,7 +62,7 @@ internal sealed class EncryptionRule
     }
 
     /// <summary>The key for all records; null if the key's owner or version is taken from each record.</summary>
-    public KeyName? FixedKey => _ownerField is null && (_writes || _key.ExpiryDays == 0) ? _key : null;
+    public KeyName? FixedKey => _ownerField is null && (_isEncrypting || _key.ExpiryDays == 0) ? _key : null;
 
     /// <summary>
     /// Whether a rule selects a field. A rule without tags selects every field except nested records, whose own fields
@@ -84,10 +84,10 @@ internal sealed class EncryptionRule
     {
         if (_ownerField is not null)
         {
-            RequireOwnerInClear(message, values);
+            RequireOwnerUnencrypted(message, values);
         }
 
-        return _writes ? EncryptFields(message, values, keys) : DecryptFields(message, values, keys);
+        return _isEncrypting ? EncryptFields(message, values, keys) : DecryptFields(message, values, keys);
     }
 
     private static FormatException CreateUnencryptableError(FieldContext place) =>
@@ -177,13 +177,13 @@ internal sealed class EncryptionRule
     /// Checks that neither this rule nor an earlier one encrypts the owner field. An encrypted owner would differ in
     /// every record, so the owner's data could no longer be erased by deleting the owner's key.
     /// </summary>
-    private void RequireOwnerInClear(object? message, DataValues values)
+    private void RequireOwnerUnencrypted(object? message, DataValues values)
     {
-        var rulesUpToThis = _set.Encrypting.TakeWhile(rule => rule != _rule).Append(_rule);
+        var rulesUpToThis = _ruleSet.Encrypting.TakeWhile(rule => rule != _rule).Append(_rule);
         values.ChangeFields(message, (place, value) =>
         {
             var isOwner = value is not null && place.Name == _ownerField && ReferenceEquals(place.Message, message);
-            if (isOwner && rulesUpToThis.Any(rule => rule.Type != Payload && AppliesToField(rule, _set, place)))
+            if (isOwner && rulesUpToThis.Any(rule => rule.Type != PayloadRuleType && AppliesToField(rule, _ruleSet, place)))
             {
                 throw new FormatException($"{place.FullName} names the owner of the key, so it cannot be encrypted.");
             }
@@ -195,7 +195,7 @@ internal sealed class EncryptionRule
     private object? ChangeSelectedFields(object? message, DataValues values, FieldChange change) =>
         values.ChangeFields(
             message,
-            (place, value) => value is not null && AppliesToField(_rule, _set, place) ? change(place, value) : value);
+            (place, value) => value is not null && AppliesToField(_rule, _ruleSet, place) ? change(place, value) : value);
 
     private KeyName ResolveKeyName(object? message)
     {
@@ -222,17 +222,17 @@ internal sealed class EncryptionRule
             throw new FormatException("This program has no encryption keys. Use a serializer that has a key service.");
         }
 
-        if (_writes)
+        if (_isEncrypting)
         {
             var key = keys.Find(name);
-            Span<byte> prefix = stackalloc byte[VersionBytes];
+            Span<byte> prefix = stackalloc byte[VersionPrefixBytes];
             BinaryPrimitives.WriteInt32BigEndian(prefix[1..], key.Version);
             return name.ExpiryDays == 0 ? key.Encrypt(data) : [.. prefix, .. key.Encrypt(data)];
         }
 
         if (name.ExpiryDays > 0)
         {
-            var hasPrefix = data.Length >= VersionBytes && data[0] == 0;
+            var hasPrefix = data.Length >= VersionPrefixBytes && data[0] == 0;
             var version = hasPrefix ? BinaryPrimitives.ReadInt32BigEndian(data[1..]) : 0;
             if (version <= 0)
             {
@@ -240,7 +240,7 @@ internal sealed class EncryptionRule
             }
 
             name = name with { Version = version };
-            data = data[VersionBytes..];
+            data = data[VersionPrefixBytes..];
         }
 
         try

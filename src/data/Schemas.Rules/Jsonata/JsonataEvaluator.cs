@@ -44,14 +44,14 @@ internal sealed class JsonataEvaluator
     /// The input of the first step of a path. A root array is wrapped, so that this step sees one value and only the
     /// next sees its items.
     /// </summary>
-    private readonly object? _input;
+    private readonly object? _wrappedRoot;
     private int _depth;
     private int _steps;
 
     private JsonataEvaluator(object? root)
     {
         _root = root;
-        _input = root is IReadOnlyList<object?> ? new JsonataList(isFound: false) { root } : root;
+        _wrappedRoot = root is IReadOnlyList<object?> ? new JsonataList(isFound: false) { root } : root;
     }
 
     /// <returns><see cref="JsonataValues.Nothing"/> if the expression matches nothing.</returns>
@@ -61,7 +61,7 @@ internal sealed class JsonataEvaluator
         var evaluator = new JsonataEvaluator(input);
         try
         {
-            return evaluator.Evaluate(expression, evaluator._input, new JsonataScope(null));
+            return evaluator.Evaluate(expression, evaluator._wrappedRoot, new JsonataScope(null));
         }
         catch (InsufficientExecutionStackException e)
         {
@@ -122,7 +122,7 @@ internal sealed class JsonataEvaluator
             case JsonataKind.Literal:
                 return node.Value;
             case JsonataKind.Name:
-                return Find(node.Text, input);
+                return LookUpField(node.Text, input);
             case JsonataKind.Variable:
                 return LookUpVariable(node.Text, input, scope);
             case JsonataKind.Wildcard:
@@ -131,7 +131,7 @@ internal sealed class JsonataEvaluator
                     ? [.. map.Values]
                     : GetContextValue(input) as IReadOnlyList<object?> ?? [])
                 {
-                    members.AddAll(member);
+                    members.AddFlattened(member);
                 }
 
                 return members;
@@ -224,7 +224,7 @@ internal sealed class JsonataEvaluator
         return hasElseBranch ? Evaluate(node.Parts[2], input, scope, isTailPosition) : Nothing;
     }
 
-    private object? GetContextValue(object? input) => ReferenceEquals(input, _input) ? _root : input;
+    private object? GetContextValue(object? input) => ReferenceEquals(input, _wrappedRoot) ? _root : input;
 
     /// <summary>Evaluates a path: applies each step to every result of the previous step.</summary>
     private object? WalkPath(JsonataNode path, object? input, JsonataScope scope)
@@ -239,7 +239,7 @@ internal sealed class JsonataEvaluator
             if (step.Kind == JsonataKind.Sort)
             {
                 var sorted = new JsonataList();
-                sorted.AddAll(ApplyFilters(step, SortByTerms(step, current, scope), scope));
+                sorted.AddFlattened(ApplyFilters(step, SortByTerms(step, current, scope), scope));
                 current = sorted;
                 continue;
             }
@@ -255,7 +255,7 @@ internal sealed class JsonataEvaluator
             {
                 // Look up a name directly. Evaluate would treat it as a path of its own, and recurse endlessly.
                 var value = step.Kind == JsonataKind.Name
-                    ? JsonataValues.Collapse(ApplyFilters(step, Find(step.Text, item), scope))
+                    ? JsonataValues.Collapse(ApplyFilters(step, LookUpField(step.Text, item), scope))
                     : Evaluate(step, item, scope);
                 if (value != Nothing)
                 {
@@ -263,7 +263,7 @@ internal sealed class JsonataEvaluator
                 }
             }
 
-            if (i == steps.Count - 1 && found is [IReadOnlyList<object?> only and not JsonataList { IsFound: true }])
+            if (i == steps.Count - 1 && found is [IReadOnlyList<object?> only and not JsonataList { IsSequence: true }])
             {
                 // An array from the data stays an array, even with a single item.
                 current = only;
@@ -279,7 +279,7 @@ internal sealed class JsonataEvaluator
                 }
                 else
                 {
-                    flat.AddAll(value);
+                    flat.AddFlattened(value);
                 }
             }
 
@@ -292,7 +292,7 @@ internal sealed class JsonataEvaluator
         }
 
         var resultArray = new JsonataList { KeepsArray = true };
-        if (steps[^1].Kind == JsonataKind.Array && current is JsonataList { IsFound: false })
+        if (steps[^1].Kind == JsonataKind.Array && current is JsonataList { IsSequence: false })
         {
             resultArray.Add(current);
         }
@@ -305,7 +305,7 @@ internal sealed class JsonataEvaluator
     }
 
     /// <summary>The field of an object, or that field of each item of an array.</summary>
-    public static object? Find(string name, object? input)
+    public static object? LookUpField(string name, object? input)
     {
         RuntimeHelpers.EnsureSufficientExecutionStack();
         RuleBudget.Spend();
@@ -317,7 +317,7 @@ internal sealed class JsonataEvaluator
         var found = new JsonataList();
         foreach (var item in input as IReadOnlyList<object?> ?? [])
         {
-            found.AddAll(Find(name, item));
+            found.AddFlattened(LookUpField(name, item));
         }
 
         return JsonataValues.Collapse(found);
@@ -352,7 +352,7 @@ internal sealed class JsonataEvaluator
                 {
                     // An item that is an array stays an array, even with a single item.
                     selected = new JsonataList(isFound: items[at] is not IReadOnlyList<object?>);
-                    selected.AddAll(items[at]);
+                    selected.AddFlattened(items[at]);
                 }
             }
             else
@@ -376,7 +376,7 @@ internal sealed class JsonataEvaluator
             value = selected;
         }
 
-        if (node.KeepsArray && value is JsonataList { IsFound: true, Count: > 0 } found)
+        if (node.KeepsArray && value is JsonataList { IsSequence: true, Count: > 0 } found)
         {
             found.KeepsArray = true;
         }
@@ -403,7 +403,7 @@ internal sealed class JsonataEvaluator
             }
             else
             {
-                array.AddAll(value);
+                array.AddFlattened(value);
             }
         }
 
@@ -440,7 +440,7 @@ internal sealed class JsonataEvaluator
                     throw new JsonataException($"Two members of an object have the key '{name}'.");
                 }
 
-                group.Items.AddAll(item);
+                group.Items.AddFlattened(item);
             }
         }
 

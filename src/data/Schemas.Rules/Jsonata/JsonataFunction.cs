@@ -41,7 +41,7 @@ internal sealed record JsonataCall(JsonataFunction Function, IReadOnlyList<objec
         {
             if (function.Signature is { } signature)
             {
-                arguments = signature.BindArguments(arguments, context) ?? throw call.Rejected();
+                arguments = signature.BindArguments(arguments, context) ?? throw call.CreateArgumentError();
             }
 
             result = function.Code(arguments);
@@ -50,7 +50,7 @@ internal sealed record JsonataCall(JsonataFunction Function, IReadOnlyList<objec
         return result;
     }
 
-    public JsonataException Rejected() =>
+    public JsonataException CreateArgumentError() =>
         new($"{Function.Name} does not take ({string.Join(", ", Arguments.Select(argument => JsonataText.Of(argument)))}).");
 }
 

@@ -10,7 +10,7 @@ internal static class JsonataFunctions
     private static readonly object Nothing = JsonataValues.Nothing;
 
     /// <summary>Each entry has a signature (see <see cref="JsonataSignature"/>) and a function of the arguments.</summary>
-    private static readonly Dictionary<string, JsonataBuiltIn> General = new()
+    private static readonly Dictionary<string, JsonataBuiltIn> GeneralFunctions = new()
     {
         ["count"] = new("a", static a => (long)GetInputItems(a).Count, TakesNothing: true),
         ["boolean"] = new("x-", static a => JsonataValues.IsTrue(a[0])),
@@ -38,25 +38,25 @@ internal static class JsonataFunctions
         ["sort"] = new("af?", static a => SortItems(GetInputItems(a), a[1] as JsonataFunction)),
         ["keys"] = new(
             "x-",
-            static a => JsonataList.Found(GetInputItems(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
+            static a => JsonataList.Sequence(GetInputItems(a).OfType<ValueMap>().SelectMany(map => map.Keys).Distinct())),
         ["lookup"] = new(
-            "x-s", static a => WrapNull(a[1] is string name ? JsonataEvaluator.Find(name, a[0]) : Nothing)),
+            "x-s", static a => WrapNull(a[1] is string name ? JsonataEvaluator.LookUpField(name, a[0]) : Nothing)),
         ["spread"] = new("x-", static a => WrapNull(SpreadMembers(a[0]))),
         ["merge"] = new("a<o>", static a => CreateObject(GetInputItems(a).SelectMany(map => (ValueMap)map!))),
         ["map"] = new(
             "af",
-            static a => JsonataList.Found(
+            static a => JsonataList.Sequence(
                 GetInputItems(a)
                     .Select((item, i) => InvokeCallback(a, item, (long)i))
                     .Where(value => value != Nothing))),
         ["filter"] = new(
             "af",
-            static a => JsonataList.Found(
+            static a => JsonataList.Sequence(
                 GetInputItems(a).Where((item, i) => JsonataValues.IsTrue(InvokeCallback(a, item, (long)i))))),
         ["single"] = new("af?", FindSingleItem),
         ["reduce"] = new("afx?", ReduceItems),
         ["each"] = new("o-f", static a =>
-            JsonataList.Found(
+            JsonataList.Sequence(
                 ((ValueMap)a[0]!)
                     .Select(member => InvokeCallback(a, member.Value, member.Key))
                     .Where(value => value != Nothing))),
@@ -68,12 +68,12 @@ internal static class JsonataFunctions
         ["assert"] = new("bs?", static a => AssertCondition(a[0], a[1] as string), TakesNothing: true),
     };
 
-    private static readonly Dictionary<string, JsonataFunction> All = General.Concat(JsonataStrings.Functions)
+    private static readonly Dictionary<string, JsonataFunction> FunctionsByName = GeneralFunctions.Concat(JsonataStrings.Functions)
         .Concat(JsonataNumbers.Functions)
         .ToDictionary(function => function.Key, function => CreateFunction(function.Key, function.Value));
 
     /// <returns>Null if there is no such function.</returns>
-    public static JsonataFunction? Find(string name) => All.GetValueOrDefault(name);
+    public static JsonataFunction? Find(string name) => FunctionsByName.GetValueOrDefault(name);
 
     private static JsonataFunction CreateFunction(string name, JsonataBuiltIn function)
     {
@@ -96,8 +96,8 @@ internal static class JsonataFunctions
             try
             {
                 var result = function.Apply(arguments)
-                    ?? throw new JsonataCall(All[name], [.. arguments.Where(argument => argument != Nothing)], Nothing)
-                        .Rejected();
+                    ?? throw new JsonataCall(FunctionsByName[name], [.. arguments.Where(argument => argument != Nothing)], Nothing)
+                        .CreateArgumentError();
                 return result == JsonataBuiltIn.Null ? null : result;
             }
             catch (Exception e) when (e is ArithmeticException or ArgumentException or FormatException)
@@ -212,7 +212,7 @@ internal static class JsonataFunctions
         RuntimeHelpers.EnsureSufficientExecutionStack();
         return value switch
         {
-            ValueMap map => JsonataList.Found(map.Select(CreateSingleMemberObject)),
+            ValueMap map => JsonataList.Sequence(map.Select(CreateSingleMemberObject)),
             IReadOnlyList<object?> { Count: > 0 } list =>
                 JsonataList.Array(list.SelectMany(item => JsonataValues.ListOf(SpreadMembers(item)))),
             IReadOnlyList<object?> => Nothing,

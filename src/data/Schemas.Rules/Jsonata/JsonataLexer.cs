@@ -29,15 +29,15 @@ internal readonly record struct JsonataToken(JsonataTokenKind Kind, string Text,
 /// </summary>
 internal sealed class JsonataLexer(string text)
 {
-    private static readonly string[] Signs = ["..", ":=", "!=", ">=", "<=", "**", "~>", "?:", "??"];
+    private static readonly string[] TwoCharacterOperators = ["..", ":=", "!=", ">=", "<=", "**", "~>", "?:", "??"];
 
-    private int _at;
+    private int _position;
 
     /// <param name="afterValue">Whether the previous token ended a value.</param>
     public JsonataToken Next(bool afterValue)
     {
-        SkipSpace();
-        var start = _at;
+        SkipWhitespaceAndComments();
+        var start = _position;
         if (start == text.Length)
         {
             return new JsonataToken(JsonataTokenKind.End, "the end", start);
@@ -57,7 +57,7 @@ internal sealed class JsonataLexer(string text)
         if (first == '`')
         {
             var end = text.IndexOf('`', start + 1);
-            _at = end + 1;
+            _position = end + 1;
             if (end < 0)
             {
                 throw CreateSyntaxError(start, "a name in backticks has no end");
@@ -71,26 +71,26 @@ internal sealed class JsonataLexer(string text)
             return ReadNumber(start);
         }
 
-        if (Array.Find(Signs, sign => string.CompareOrdinal(text, start, sign, 0, 2) == 0) is { } operatorText)
+        if (Array.Find(TwoCharacterOperators, sign => string.CompareOrdinal(text, start, sign, 0, 2) == 0) is { } operatorText)
         {
-            _at += 2;
+            _position += 2;
             return new JsonataToken(JsonataTokenKind.Sign, operatorText, start);
         }
 
         if (".[]{}(),@#;:?+-*/%|=<>^&~!".Contains(first, StringComparison.Ordinal))
         {
-            _at++;
+            _position++;
             return new JsonataToken(JsonataTokenKind.Sign, first.ToString(), start);
         }
 
-        while (_at < text.Length
-            && !char.IsWhiteSpace(text[_at])
-            && !".[]{}(),@#;:?+-*/%|=<>^&~!`\"'".Contains(text[_at], StringComparison.Ordinal))
+        while (_position < text.Length
+            && !char.IsWhiteSpace(text[_position])
+            && !".[]{}(),@#;:?+-*/%|=<>^&~!`\"'".Contains(text[_position], StringComparison.Ordinal))
         {
-            _at++;
+            _position++;
         }
 
-        var name = text[start.._at];
+        var name = text[start.._position];
         if (name[0] == '$')
         {
             return new JsonataToken(JsonataTokenKind.Variable, name[1..], start);
@@ -104,40 +104,40 @@ internal sealed class JsonataLexer(string text)
     /// <param name="start">The position of its opening angle bracket.</param>
     public JsonataSignature ReadSignature(int start)
     {
-        _at = JsonataSignature.FindClosingBracket(text, start) + 1;
+        _position = JsonataSignature.FindClosingBracket(text, start) + 1;
         return new JsonataSignature(
-            string.Concat(text[(start + 1)..(_at - 1)].Where(character => !char.IsWhiteSpace(character))));
+            string.Concat(text[(start + 1)..(_position - 1)].Where(character => !char.IsWhiteSpace(character))));
     }
 
-    private void SkipSpace()
+    private void SkipWhitespaceAndComments()
     {
-        while (_at < text.Length && (char.IsWhiteSpace(text[_at]) || string.CompareOrdinal(text, _at, "/*", 0, 2) == 0))
+        while (_position < text.Length && (char.IsWhiteSpace(text[_position]) || string.CompareOrdinal(text, _position, "/*", 0, 2) == 0))
         {
-            if (text[_at] != '/')
+            if (text[_position] != '/')
             {
-                _at++;
+                _position++;
                 continue;
             }
 
-            var end = text.IndexOf("*/", _at + 2, StringComparison.Ordinal);
+            var end = text.IndexOf("*/", _position + 2, StringComparison.Ordinal);
             if (end < 0)
             {
-                throw CreateSyntaxError(_at, "a comment has no end");
+                throw CreateSyntaxError(_position, "a comment has no end");
             }
 
-            _at = end + 2;
+            _position = end + 2;
         }
     }
 
     private JsonataToken ReadNumber(int start)
     {
         var isInteger = true;
-        while (_at < text.Length)
+        while (_position < text.Length)
         {
-            var next = _at + 1 < text.Length ? text[_at + 1] : '\0';
-            var isDigit = char.IsAsciiDigit(text[_at]);
-            var startsExponent = text[_at] is 'e' or 'E';
-            var startsFraction = text[_at] == '.' && isInteger && char.IsAsciiDigit(next);
+            var next = _position + 1 < text.Length ? text[_position + 1] : '\0';
+            var isDigit = char.IsAsciiDigit(text[_position]);
+            var startsExponent = text[_position] is 'e' or 'E';
+            var startsFraction = text[_position] == '.' && isInteger && char.IsAsciiDigit(next);
             if (!isDigit && !startsExponent && !startsFraction)
             {
                 break;
@@ -145,31 +145,31 @@ internal sealed class JsonataLexer(string text)
 
             isInteger &= isDigit;
             var isSignedExponent = startsExponent && next is '+' or '-';
-            _at += isSignedExponent ? 2 : 1;
+            _position += isSignedExponent ? 2 : 1;
         }
 
-        var digits = text[start.._at];
+        var digits = text[start.._position];
         if (!double.TryParse(digits, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
             || !double.IsFinite(number))
         {
             throw CreateSyntaxError(start, $"'{digits}' is no number");
         }
 
-        var value = long.TryParse(digits, out var whole) ? whole : JsonataValues.Simplify(number);
+        var value = long.TryParse(digits, out var whole) ? whole : JsonataValues.NormalizeNumber(number);
         return new JsonataToken(JsonataTokenKind.Number, digits, start, value);
     }
 
     private JsonataToken ReadPattern(int start)
     {
         var depth = 0;
-        for (_at++; _at < text.Length; _at++)
+        for (_position++; _position < text.Length; _position++)
         {
-            if (text[_at] == '/' && depth == 0)
+            if (text[_position] == '/' && depth == 0)
             {
-                var pattern = text[(start + 1).._at++];
+                var pattern = text[(start + 1).._position++];
                 // The flags are the run of 'i' and 'm' characters after the closing slash.
-                var flags = text[_at..^text.AsSpan(_at).TrimStart("im").Length];
-                _at += flags.Length;
+                var flags = text[_position..^text.AsSpan(_position).TrimStart("im").Length];
+                _position += flags.Length;
                 if (pattern.Length == 0)
                 {
                     throw CreateSyntaxError(start, "a pattern is empty");
@@ -178,10 +178,10 @@ internal sealed class JsonataLexer(string text)
                 return new JsonataToken(JsonataTokenKind.Pattern, pattern, start, JsonataPatterns.Read(pattern, flags));
             }
 
-            depth += text[_at] switch { '(' or '[' or '{' => 1, ')' or ']' or '}' => -1, _ => 0 };
-            if (text[_at] == '\\')
+            depth += text[_position] switch { '(' or '[' or '{' => 1, ')' or ']' or '}' => -1, _ => 0 };
+            if (text[_position] == '\\')
             {
-                _at++;
+                _position++;
             }
         }
 
@@ -190,24 +190,24 @@ internal sealed class JsonataLexer(string text)
 
     private string ReadText(char quote)
     {
-        var start = _at;
+        var start = _position;
         var value = new StringBuilder();
-        for (_at++; _at < text.Length; _at++)
+        for (_position++; _position < text.Length; _position++)
         {
-            if (text[_at] == quote)
+            if (text[_position] == quote)
             {
-                _at++;
+                _position++;
                 return value.ToString();
             }
 
-            if (text[_at] != '\\')
+            if (text[_position] != '\\')
             {
-                value.Append(text[_at]);
+                value.Append(text[_position]);
                 continue;
             }
 
-            _at++;
-            var escape = _at < text.Length ? text[_at] : '\0';
+            _position++;
+            var escape = _position < text.Length ? text[_position] : '\0';
             value.Append(escape switch
             {
                 '"' or '\'' or '\\' or '/' => escape,
@@ -216,18 +216,18 @@ internal sealed class JsonataLexer(string text)
                 'n' => '\n',
                 'r' => '\r',
                 't' => '\t',
-                'u' when _at + 4 < text.Length
+                'u' when _position + 4 < text.Length
                     && ushort.TryParse(
-                        text.AsSpan(_at + 1, 4),
+                        text.AsSpan(_position + 1, 4),
                         NumberStyles.AllowHexSpecifier,
                         CultureInfo.InvariantCulture,
                         out var code) =>
                         (char)code,
-                _ => throw CreateSyntaxError(_at, $"'\\{escape}' is no escape"),
+                _ => throw CreateSyntaxError(_position, $"'\\{escape}' is no escape"),
             });
             if (escape == 'u')
             {
-                _at += 4;
+                _position += 4;
             }
         }
 

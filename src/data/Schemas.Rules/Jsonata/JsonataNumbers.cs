@@ -16,7 +16,7 @@ internal static partial class JsonataNumbers
         {
             true => 1L,
             false => 0L,
-            string text => ParseNumber(text) is { } number ? JsonataValues.Simplify(number) : null,
+            string text => ParseNumber(text) is { } number ? JsonataValues.NormalizeNumber(number) : null,
             var number => number,
         }),
         ["abs"] = CreateNumericFunction("n-", static (x, _) => Math.Abs(x)),
@@ -96,12 +96,12 @@ internal static partial class JsonataNumbers
 
     private static JsonataBuiltIn CreateNumericFunction(string signature, Func<double, double?, double> apply) => new(
         signature,
-        args => JsonataValues.Simplify(
+        args => JsonataValues.NormalizeNumber(
             apply(JsonataValues.NumberOf(args[0])!.Value, JsonataValues.NumberOf(args.ElementAtOrDefault(1)))));
 
     private static JsonataBuiltIn CreateAggregateFunction(Func<IEnumerable<double?>, double?> apply) => new(
         "a<n>", args => apply(JsonataValues.ListOf(args[0]).Select(JsonataValues.NumberOf)) is { } result
-            ? JsonataValues.Simplify(result) : JsonataValues.Nothing);
+            ? JsonataValues.NormalizeNumber(result) : JsonataValues.Nothing);
 
     /// <summary>
     /// Rounds half to even. The point is moved in the decimal text, because a multiplication would itself round.
@@ -113,7 +113,7 @@ internal static partial class JsonataNumbers
 
         static double Shift(double number, int digits)
         {
-            var (mantissa, exponent) = JsonataText.Scientific(number);
+            var (mantissa, exponent) = JsonataText.SplitMantissaAndExponent(number);
             return double.Parse(
                 string.Create(CultureInfo.InvariantCulture, $"{mantissa}e{exponent + digits}"),
                 CultureInfo.InvariantCulture);

@@ -84,7 +84,7 @@ internal static class JsonataOperators
 
         var x = JsonataValues.NumberOf(left)!.Value;
         var y = JsonataValues.NumberOf(right)!.Value;
-        return JsonataValues.Simplify(
+        return JsonataValues.NormalizeNumber(
             sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y });
     }
 

@@ -9,7 +9,7 @@ internal sealed class JsonataParser
     private const int NegationPrecedence = 70;
 
     /// <summary>The precedence (left binding power) of each operator. A higher number binds more tightly.</summary>
-    private static readonly Dictionary<string, int> Powers = new()
+    private static readonly Dictionary<string, int> Precedences = new()
     {
         ["."] = 75,
         ["["] = 80,
@@ -73,7 +73,7 @@ internal sealed class JsonataParser
 
     private bool IsNext(string sign) => _token.Kind == JsonataTokenKind.Sign && _token.Text == sign;
 
-    private bool TryReadSign(string sign, bool afterValue = false)
+    private bool TryReadSymbol(string sign, bool afterValue = false)
     {
         var isNext = IsNext(sign);
         if (isNext)
@@ -84,9 +84,9 @@ internal sealed class JsonataParser
         return isNext;
     }
 
-    private void RequireSign(string sign, bool afterValue = false)
+    private void RequireSymbol(string sign, bool afterValue = false)
     {
-        if (!TryReadSign(sign, afterValue))
+        if (!TryReadSymbol(sign, afterValue))
         {
             throw new JsonataException(
                 $"The expression is no JSONata: '{sign}' is missing before '{_token.Text}', at character {_token.At + 1}.");
@@ -103,7 +103,7 @@ internal sealed class JsonataParser
         }
 
         var left = ReadValue();
-        while (_token.Kind == JsonataTokenKind.Sign && Powers.TryGetValue(_token.Text, out var nextPrecedence) && minPrecedence < nextPrecedence)
+        while (_token.Kind == JsonataTokenKind.Sign && Precedences.TryGetValue(_token.Text, out var nextPrecedence) && minPrecedence < nextPrecedence)
         {
             _operations++;
             if (_operations > MaxOperations)
@@ -160,14 +160,14 @@ internal sealed class JsonataParser
                 return ReadObject();
             case "|":
                 var parts = new List<JsonataNode> { ReadExpression(0) };
-                RequireSign("|");
+                RequireSymbol("|");
                 parts.Add(ReadExpression(0));
-                if (TryReadSign(","))
+                if (TryReadSymbol(","))
                 {
                     parts.Add(ReadExpression(0));
                 }
 
-                RequireSign("|", afterValue: true);
+                RequireSymbol("|", afterValue: true);
                 return new JsonataNode(JsonataKind.Update, "", parts);
             case "?":
                 return new JsonataNode(JsonataKind.Placeholder);
@@ -185,13 +185,13 @@ internal sealed class JsonataParser
         while (!IsNext(end))
         {
             items.Add(ReadExpression(0));
-            if (!TryReadSign(separator))
+            if (!TryReadSymbol(separator))
             {
                 break;
             }
         }
 
-        RequireSign(end, afterValue: true);
+        RequireSymbol(end, afterValue: true);
         return items;
     }
 
@@ -201,21 +201,21 @@ internal sealed class JsonataParser
         while (!IsNext("}"))
         {
             members.Add(ReadExpression(0));
-            RequireSign(":");
+            RequireSymbol(":");
             members.Add(ReadExpression(0));
-            if (!TryReadSign(","))
+            if (!TryReadSymbol(","))
             {
                 break;
             }
         }
 
-        RequireSign("}", afterValue: true);
+        RequireSymbol("}", afterValue: true);
         return new JsonataNode(JsonataKind.Object, "", members);
     }
 
     private JsonataNode ReadLambda()
     {
-        RequireSign("(");
+        RequireSymbol("(");
         var parameters = new List<string>();
         while (!IsNext(")"))
         {
@@ -226,13 +226,13 @@ internal sealed class JsonataParser
 
             parameters.Add(_token.Text);
             _token = _lexer.Next(afterValue: true);
-            if (!TryReadSign(","))
+            if (!TryReadSymbol(","))
             {
                 break;
             }
         }
 
-        RequireSign(")", afterValue: true);
+        RequireSymbol(")", afterValue: true);
         JsonataSignature? signature = null;
         if (IsNext("<"))
         {
@@ -240,9 +240,9 @@ internal sealed class JsonataParser
             _token = _lexer.Next(afterValue: true);
         }
 
-        RequireSign("{");
+        RequireSymbol("{");
         var body = ReadExpression(0);
-        RequireSign("}", afterValue: true);
+        RequireSymbol("}", afterValue: true);
         return new JsonataNode(JsonataKind.Lambda, "", body) { Parameters = parameters, Value = signature };
     }
 
@@ -274,7 +274,7 @@ internal sealed class JsonataParser
                 return ReadSort(left);
             case "?":
                 var then = ReadExpression(0);
-                if (TryReadSign(":"))
+                if (TryReadSymbol(":"))
                 {
                     return new JsonataNode(JsonataKind.Condition, "", left, then, ReadExpression(0));
                 }
@@ -318,13 +318,13 @@ internal sealed class JsonataParser
 
     private JsonataNode ReadFilter(JsonataNode left)
     {
-        if (TryReadSign("]", afterValue: true))
+        if (TryReadSymbol("]", afterValue: true))
         {
             return left with { KeepsArray = true };
         }
 
         var filter = ReadExpression(0);
-        RequireSign("]", afterValue: true);
+        RequireSymbol("]", afterValue: true);
         if (left.Group is not null)
         {
             throw new JsonataException("The expression is no JSONata: a filter may not stand behind a group.");
@@ -349,22 +349,22 @@ internal sealed class JsonataParser
 
     private JsonataNode ReadSort(JsonataNode left)
     {
-        RequireSign("(");
+        RequireSymbol("(");
         var terms = new List<JsonataNode>();
         var descending = new List<bool>();
         do
         {
-            var isDescending = TryReadSign(">");
+            var isDescending = TryReadSymbol(">");
             if (!isDescending)
             {
-                TryReadSign("<");
+                TryReadSymbol("<");
             }
 
             descending.Add(isDescending);
             terms.Add(ReadExpression(0));
         }
-        while (TryReadSign(","));
-        RequireSign(")", afterValue: true);
+        while (TryReadSymbol(","));
+        RequireSymbol(")", afterValue: true);
         var sort = new JsonataNode(JsonataKind.Sort, "", terms) { Descending = descending };
         return new JsonataNode(
             JsonataKind.Path,

@@ -44,10 +44,10 @@ internal static class JsonataPatterns
             string { Length: > 0 } part => FindMatches(text, part),
             _ => throw new JsonataException("The string to look for is empty or missing."),
         };
-        return matches.Take(LimitOf(max));
+        return matches.Take(ParseLimit(max));
     }
 
-    public static int LimitOf(object? max) => JsonataValues.NumberOf(max) switch
+    public static int ParseLimit(object? max) => JsonataValues.NumberOf(max) switch
     {
         < 0 => throw new JsonataException("A limit is negative."),
         var number => (int)Math.Min(number ?? int.MaxValue, int.MaxValue),

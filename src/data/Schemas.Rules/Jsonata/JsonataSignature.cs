@@ -86,7 +86,7 @@ internal sealed class JsonataSignature
         var next = 0;
         foreach (var (parameter, count) in _parameters.Zip(counts))
         {
-            var takesContext = parameter.Has('-');
+            var takesContext = parameter.HasOption('-');
             if (count == 0 && !takesContext && next < given.Count)
             {
                 // As in JSONata's own engine, later arguments shift left into the place of an omitted optional
@@ -102,8 +102,8 @@ internal sealed class JsonataSignature
                 {
                     value = given[next++];
                 }
-                var hasUnfitContext = count == 0 && value != Nothing && !parameter.Takes(value);
-                if (hasUnfitContext || !parameter.TakesItemsOf(value))
+                var hasUnfitContext = count == 0 && value != Nothing && !parameter.Accepts(value);
+                if (hasUnfitContext || !parameter.AcceptsItemsOf(value))
                 {
                     return null;
                 }
@@ -150,12 +150,12 @@ internal sealed class JsonataSignature
 
         var parameter = _parameters[parameterIndex];
         var count = 0;
-        while (argumentIndex + count < given.Count && (count == 0 || parameter.Has('+')) && parameter.Takes(given[argumentIndex + count]))
+        while (argumentIndex + count < given.Count && (count == 0 || parameter.HasOption('+')) && parameter.Accepts(given[argumentIndex + count]))
         {
             count++;
         }
 
-        var minCount = parameter.Has('?') || parameter.Has('-') ? 0 : 1;
+        var minCount = parameter.HasOption('?') || parameter.HasOption('-') ? 0 : 1;
         for (; count >= minCount; count--)
         {
             counts[parameterIndex] = count;
@@ -177,23 +177,23 @@ internal sealed class JsonataSignature
     /// <param name="Items">The types of an array's items; null for any.</param>
     private sealed record Parameter(string Types, string Options = "", string? Items = null)
     {
-        public bool Has(char option) => Options.Contains(option, StringComparison.Ordinal);
+        public bool HasOption(char option) => Options.Contains(option, StringComparison.Ordinal);
 
         /// <summary>
         /// A missing value is accepted for any type except a function, and any single value is accepted for an array.
         /// </summary>
-        public bool Takes(object? value) =>
+        public bool Accepts(object? value) =>
             Types == "a"
             || (value == Nothing ? Types != "f" : Types.Contains(GetTypeSymbol(value), StringComparison.Ordinal));
 
-        public bool TakesItemsOf(object? value)
+        public bool AcceptsItemsOf(object? value)
         {
             if (Items is null)
             {
                 return true;
             }
 
-            RuleBudget.SpendOnOne(value);
+            RuleBudget.SpendOnShallow(value);
             return JsonataValues.ListOf(value)
                 .All(item => Items.Contains(GetTypeSymbol(item), StringComparison.Ordinal));
         }

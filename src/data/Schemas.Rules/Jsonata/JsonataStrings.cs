@@ -22,7 +22,7 @@ internal static partial class JsonataStrings
     public static Dictionary<string, JsonataBuiltIn> Functions { get; } = new()
     {
         ["string"] = new("x-b?", static a => JsonataText.Of(a[0], a[1] is true)),
-        ["length"] = DefineFunction(static text => CelStrings.LengthOf(text)),
+        ["length"] = DefineFunction(static text => CelStrings.CountCodePoints(text)),
         ["uppercase"] = DefineFunction(static text => text.ToUpperInvariant()),
         ["lowercase"] = DefineFunction(static text => text.ToLowerInvariant()),
         ["trim"] = DefineFunction(
@@ -44,10 +44,10 @@ internal static partial class JsonataStrings
         ["contains"] = DefineFunction("(sf)", static (text, a) => ContainsMatch(text, a[1])),
         ["split"] = DefineFunction("(sf)n?", static (text, a) => JsonataList.Array(
             (a[1] is "" ? text.EnumerateRunes().Select(rune => rune.ToString())
-                : JsonataPatterns.Split(text, a[1])).Take(JsonataPatterns.LimitOf(a[2])))),
+                : JsonataPatterns.Split(text, a[1])).Take(JsonataPatterns.ParseLimit(a[2])))),
         ["join"] = new("a<s>s?", static a => CelStrings.Join(a[1] as string ?? "", JsonataValues.ListOf(a[0]))),
         ["match"] = DefineFunction("fn?", static (text, a) =>
-            JsonataList.Found(
+            JsonataList.Sequence(
                 JsonataPatterns.Find(text, a[1], a[2])
                     .Select(match => match.Describe(withIndex: true, withRange: false)))),
         ["replace"] = DefineFunction("(sf)(sf)n?", static (text, a) => JsonataPatterns.Replace(text, a[1], a[2], a[3])),
@@ -118,7 +118,7 @@ internal static partial class JsonataStrings
     private static string Pad(string text, int width, string filler)
     {
         RuleBudget.Spend(Math.Abs((long)width));
-        var missing = Math.Abs(width) - (int)CelStrings.LengthOf(text);
+        var missing = Math.Abs(width) - (int)CelStrings.CountCodePoints(text);
         var characters = filler.EnumerateRunes().ToList();
         var padding = string.Concat(
             Enumerable.Range(0, Math.Max(0, missing)).Select(i => characters[i % characters.Count]));

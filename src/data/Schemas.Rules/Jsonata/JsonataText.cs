@@ -27,7 +27,7 @@ internal static class JsonataText
     /// <summary>
     /// Formats a number with the fewest digits that round-trip, and with an exponent only below 1e-6 and from 1e21 on.
     /// </summary>
-    public static string OfNumber(double number)
+    public static string FormatNumber(double number)
     {
         if (!double.IsFinite(number))
         {
@@ -39,7 +39,7 @@ internal static class JsonataText
             return "0";
         }
 
-        var (mantissa, exponent) = Scientific(Math.Abs(number));
+        var (mantissa, exponent) = SplitMantissaAndExponent(Math.Abs(number));
         var digits = mantissa.Replace(".", "", StringComparison.Ordinal).TrimStart('0');
         var dot = mantissa.IndexOf('.', StringComparison.Ordinal);
         var fractionLength = dot < 0 ? 0 : mantissa.Length - dot - 1;
@@ -58,7 +58,7 @@ internal static class JsonataText
     /// <summary>
     /// Splits the shortest text of a number into its digits, with their sign and point, and a power of ten.
     /// </summary>
-    public static (string Mantissa, int Exponent) Scientific(double number)
+    public static (string Mantissa, int Exponent) SplitMantissaAndExponent(double number)
     {
         var parts = number.ToString(CultureInfo.InvariantCulture).Split('E');
         return parts.Length > 1 ? (parts[0], int.Parse(parts[1], CultureInfo.InvariantCulture)) : (parts[0], 0);
@@ -66,14 +66,14 @@ internal static class JsonataText
 
     private static StringBuilder WriteValue(StringBuilder json, object? value, bool pretty, int depth)
     {
-        RuleBudget.SpendOnOne(value);
+        RuleBudget.SpendOnShallow(value);
         return value switch
         {
             null => json.Append("null"),
             true => json.Append("true"),
             false => json.Append("false"),
             string text => WriteQuoted(json, text),
-            double number => json.Append(OfNumber(RoundFraction(number))),
+            double number => json.Append(FormatNumber(RoundFraction(number))),
             long or ulong => json.Append(CultureInfo.InvariantCulture, $"{value}"),
             ValueMap map =>
                 WriteMembers(json, "{}", map.Select(member => ((string?)Of(member.Key), member.Value)), pretty, depth),

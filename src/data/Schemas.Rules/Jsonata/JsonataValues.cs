@@ -10,7 +10,7 @@ namespace Milena.Schemas.Rules;
 /// <param name="isFound">True for a sequence; false for an array from the data or from an array constructor.</param>
 internal sealed class JsonataList(bool isFound = true) : List<object?>
 {
-    public bool IsFound { get; } = isFound;
+    public bool IsSequence { get; } = isFound;
 
     /// <summary>Whether a sequence stays a list even if it has only one item.</summary>
     public bool KeepsArray { get; set; }
@@ -18,10 +18,10 @@ internal sealed class JsonataList(bool isFound = true) : List<object?>
     public static JsonataList Array(IEnumerable<object?> items) =>
         new JsonataList(isFound: false).AddItemsWithinBudget(items);
 
-    public static JsonataList Found(IEnumerable<object?> items) => new JsonataList().AddItemsWithinBudget(items);
+    public static JsonataList Sequence(IEnumerable<object?> items) => new JsonataList().AddItemsWithinBudget(items);
 
     /// <summary>Appends a value. A list is flattened by one level, and a missing value is skipped.</summary>
-    public void AddAll(object? value)
+    public void AddFlattened(object? value)
     {
         if (value is IReadOnlyList<object?> list)
         {
@@ -58,7 +58,7 @@ internal static class JsonataValues
     /// Converts an integral double to a long. JSONata has only one number type, so equal numbers must have the same
     /// representation.
     /// </summary>
-    public static object Simplify(double number)
+    public static object NormalizeNumber(double number)
     {
         if (!double.IsFinite(number))
         {
@@ -85,7 +85,7 @@ internal static class JsonataValues
         }
 
         var number = NumberOf(value) ?? throw new JsonataException("'-' needs a number.");
-        return Simplify(-number);
+        return NormalizeNumber(-number);
     }
 
     public static IReadOnlyList<object?> ListOf(object? value) =>
@@ -94,7 +94,7 @@ internal static class JsonataValues
     /// <summary>Reduces an empty sequence to Nothing, and a sequence of one value to that value.</summary>
     public static object? Collapse(object? value)
     {
-        if (value is JsonataList { IsFound: true, KeepsArray: false } found)
+        if (value is JsonataList { IsSequence: true, KeepsArray: false } found)
         {
             return found.Count switch { 0 => Nothing, 1 => found[0], _ => found };
         }

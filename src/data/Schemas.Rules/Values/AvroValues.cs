@@ -133,7 +133,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         map[name] = ReadWithBranch(type, ref from, depth, out var branch);
         if (branch >= 0)
         {
-            map.KeepBranch(name, type, branch);
+            map.RememberBranch(name, type, branch);
         }
     }
 
@@ -172,7 +172,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
             throw new FormatException($"Values are nested more than {MaxDepth} levels deep.");
         }
 
-        RuleBudget.SpendOnOne(value);
+        RuleBudget.SpendOnShallow(value);
         switch (type.Kind, value)
         {
             case (AvroKind.Null, null):
@@ -381,7 +381,7 @@ internal sealed class AvroValues(AvroSchema schema) : DataValues(schema.CreateJs
         map[name] = ChangeWithBranch(type, before, map.FindBranch(name, type, before), change, place, out var branch);
         if (branch >= 0)
         {
-            map.KeepBranch(name, type, branch);
+            map.RememberBranch(name, type, branch);
         }
     }
 

@@ -36,7 +36,7 @@ internal delegate object? FieldChange(FieldContext place, object? value);
 internal abstract class DataValues(IJsonCodec? codec)
 {
     /// <summary>Allows JSON that is nested as deeply as the codecs can write it.</summary>
-    public static JsonDocumentOptions Deep { get; } = new() { MaxDepth = 1000 };
+    public static JsonDocumentOptions DeepNestingOptions { get; } = new() { MaxDepth = 1000 };
 
     /// <param name="writer">
     /// Protobuf only: the schema that the indexes refer to, if it is another version. The message type is then looked
@@ -85,7 +85,7 @@ internal abstract class DataValues(IJsonCodec? codec)
     }
 
     /// <exception cref="FormatException">The JSON does not fit the schema.</exception>
-    public object? OfJson(object? json)
+    public object? FromJson(object? json)
     {
         if (codec is null)
         {
@@ -105,7 +105,7 @@ internal abstract class DataValues(IJsonCodec? codec)
             codec.Read(data, json);
         }
 
-        return JsonDocument.Parse(text.WrittenMemory, Deep);
+        return JsonDocument.Parse(text.WrittenMemory, DeepNestingOptions);
     }
 
     protected static void WriteJson(IJsonCodec codec, object? value, IBufferWriter<byte> destination)
@@ -116,7 +116,7 @@ internal abstract class DataValues(IJsonCodec? codec)
             RuleJsonCodec.Write(json, value);
         }
 
-        using var document = JsonDocument.Parse(text.WrittenMemory, Deep);
+        using var document = JsonDocument.Parse(text.WrittenMemory, DeepNestingOptions);
         codec.Write(document.RootElement, destination);
     }
 

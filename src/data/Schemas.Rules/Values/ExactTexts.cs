@@ -11,14 +11,14 @@ internal static class ExactTexts
     /// <summary>
     /// Keyed by the identity of the boxed value, so a value that an expression computes has no entry.
     /// </summary>
-    private static readonly ConditionalWeakTable<object, string> Known = [];
+    private static readonly ConditionalWeakTable<object, string> TextByValue = [];
 
-    public static object Keep(object value, string text)
+    public static object Remember(object value, string text)
     {
-        Known.Add(value, text);
+        TextByValue.Add(value, text);
         return value;
     }
 
     /// <returns>The original text; null if none was kept.</returns>
-    public static string? Find(object value) => Known.TryGetValue(value, out var text) ? text : null;
+    public static string? Find(object value) => TextByValue.TryGetValue(value, out var text) ? text : null;
 }

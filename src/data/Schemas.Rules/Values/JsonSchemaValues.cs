@@ -269,7 +269,7 @@ internal sealed class JsonSchemaValues(JsonSchema schema) : DataValues(codec: nu
             RuleJsonCodec.Write(json, value);
         }
 
-        using var document = JsonDocument.Parse(text.WrittenMemory, Deep);
+        using var document = JsonDocument.Parse(text.WrittenMemory, DeepNestingOptions);
         var valid = fitting.FindAll(
             part => new JsonValidation(text.WrittenCount).IsValid(part.Rule, document.RootElement));
         return valid.Count > 0 ? valid : fitting;

@@ -44,7 +44,7 @@ internal static class ProtobufUnknownFields
     /// scalars.
     /// </summary>
     /// <exception cref="FormatException">The two inputs do not contain the same nested messages.</exception>
-    public static void Keep(
+    public static void WriteWithUnknownFields(
         ProtoShape shape, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, ProtoEncoder output, int depth = 0)
     {
         if (shape.Form != ProtoForm.Fields)
@@ -58,12 +58,12 @@ internal static class ProtobufUnknownFields
         var messages = SplitOffUnknownFields(shape, before, unknown, depth);
         var counts = new Dictionary<int, int>();
         var decoder = new ProtoDecoder(after);
-        for (var start = 0; decoder.TryReadTag(out var number, out var wire); start = decoder.At)
+        for (var start = 0; decoder.TryReadTag(out var number, out var wire); start = decoder.Position)
         {
             if (shape.Find(number) is not { Message: { } type } field)
             {
                 decoder.TrySkip(number, wire, depth);
-                output.WriteRaw(after[start..decoder.At]);
+                output.WriteRaw(after[start..decoder.Position]);
                 continue;
             }
 
@@ -75,7 +75,7 @@ internal static class ProtobufUnknownFields
             }
 
             using var inner = new ProtoEncoder();
-            Keep(type, originalBytes?.ToArray(), content, inner, depth + 1);
+            WriteWithUnknownFields(type, originalBytes?.ToArray(), content, inner, depth + 1);
             output.WriteTag(number, wire);
             if (wire == ProtoWire.StartGroup)
             {
@@ -105,12 +105,12 @@ internal static class ProtobufUnknownFields
         var messages = new Dictionary<(int Number, string Item), List<byte>>();
         var counts = new Dictionary<int, int>();
         var decoder = new ProtoDecoder(data);
-        for (var start = 0; decoder.TryReadTag(out var number, out var wire); start = decoder.At)
+        for (var start = 0; decoder.TryReadTag(out var number, out var wire); start = decoder.Position)
         {
             if (shape.Find(number) is not { } field || !field.Accepts(wire))
             {
                 decoder.TrySkip(number, wire, depth);
-                unknown.WriteRaw(data[start..decoder.At]);
+                unknown.WriteRaw(data[start..decoder.Position]);
             }
             else if (field.Message is null)
             {

@@ -54,7 +54,7 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         }
 
         using var merged = new ProtoEncoder();
-        ProtobufUnknownFields.Keep(shape, before, after.Span, merged);
+        ProtobufUnknownFields.WriteWithUnknownFields(shape, before, after.Span, merged);
         return merged.Written.ToArray();
     }
 
@@ -169,10 +169,10 @@ internal sealed class ProtobufValues(ProtoShapes shapes, ProtoShape shape, IJson
         {
             case ProtoForm.Timestamp when CelTimes.TryParseTime(JsonValues.GetString(json), out var time):
                 return JsonValues.GetString(json) is { Length: > ExactTimeLength } exact
-                    ? ExactTexts.Keep(time, exact)
+                    ? ExactTexts.Remember(time, exact)
                     : time;
             case ProtoForm.Duration when CelTimes.TryParseDuration(JsonValues.GetString(json), out var duration):
-                return ExactTexts.Keep(duration, JsonValues.GetString(json));
+                return ExactTexts.Remember(duration, JsonValues.GetString(json));
             case ProtoForm.OnlyField:
                 return ReadField(shape.Fields[0], json);
             case ProtoForm.Fields:

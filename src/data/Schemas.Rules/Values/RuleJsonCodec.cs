@@ -43,7 +43,7 @@ internal static class RuleJsonCodec
             throw new FormatException($"Values are nested more than {SchemaText.MaxDepth} levels deep.");
         }
 
-        RuleBudget.SpendOnOne(value);
+        RuleBudget.SpendOnShallow(value);
         switch (value)
         {
             case null:
@@ -126,6 +126,6 @@ internal static class RuleJsonCodec
             return number;
         }
 
-        return ExactTexts.Keep(number, text);
+        return ExactTexts.Remember(number, text);
     }
 }

@@ -49,7 +49,7 @@ internal sealed class ValueMap(string? name = null, Func<string, Absent?>? absen
     /// Remembers a field's Avro union branch if it cannot be inferred from the value, as for a long that fits an int,
     /// or an enum symbol that could be a string.
     /// </summary>
-    public void KeepBranch(object field, object union, int branch) =>
+    public void RememberBranch(object field, object union, int branch) =>
         (_branches ??= [])[field] = (union, this[field], branch);
 
     /// <returns>The remembered union branch; -1 if there is none, or if the value has been replaced since.</returns>

@@ -14,7 +14,7 @@ namespace Milena.Schemas.Serdes;
 /// </remarks>
 internal sealed class AvroLosses<T>
 {
-    private const BindingFlags Public = BindingFlags.Public | BindingFlags.Instance;
+    private const BindingFlags PublicInstance = BindingFlags.Public | BindingFlags.Instance;
 
     private readonly ClrRecord _record = ClrTypes.GetRecord(typeof(T));
     private readonly List<MemberInfo> _unmappedMembers;
@@ -59,9 +59,9 @@ internal sealed class AvroLosses<T>
     }
 
     /// <summary>The public members that hold data. Properties that are only computed do not.</summary>
-    private static IEnumerable<MemberInfo> GetDataMembers(Type type) => type.GetProperties(Public)
+    private static IEnumerable<MemberInfo> GetDataMembers(Type type) => type.GetProperties(PublicInstance)
         .Where(IsDataProperty)
-        .Concat<MemberInfo>(type.GetFields(Public))
+        .Concat<MemberInfo>(type.GetFields(PublicInstance))
         .Where(member => !member.IsDefined(typeof(IgnoreDataMemberAttribute)));
 
     private static bool IsDataProperty(PropertyInfo property)
@@ -78,7 +78,7 @@ internal sealed class AvroLosses<T>
         }
 
         // Reflection shows a private setter only on the class that declares it.
-        var declaredProperties = property.DeclaringType!.GetProperties(Public | BindingFlags.DeclaredOnly);
+        var declaredProperties = property.DeclaringType!.GetProperties(PublicInstance | BindingFlags.DeclaredOnly);
         return declaredProperties.Any(declared => declared.Name == property.Name && declared.CanWrite);
     }
 
@@ -146,7 +146,7 @@ internal sealed class AvroLosses<T>
             return [];
         }
 
-        var declaredFields = type.GetFields(Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly);
+        var declaredFields = type.GetFields(PublicInstance | BindingFlags.NonPublic | BindingFlags.DeclaredOnly);
         return declaredFields.Concat(GetFieldsIncludingInherited(type.BaseType));
     }
 

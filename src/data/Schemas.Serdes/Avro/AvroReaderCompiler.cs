@@ -13,17 +13,17 @@ namespace Milena.Schemas.Serdes;
 /// </remarks>
 internal sealed class AvroReaderCompiler
 {
-    private readonly Dictionary<(AvroType, Type), object> _records = [];
+    private readonly Dictionary<(AvroType, Type), object> _recordReaders = [];
     private readonly Dictionary<(AvroType, Type), string> _mismatches = [];
     private readonly Dictionary<AvroType, AvroSkipper> _skippers = [];
-    private readonly ParameterExpression _data = Expression.Parameter(typeof(AvroDecoder).MakeByRefType(), "data");
+    private readonly ParameterExpression _decoderParameter = Expression.Parameter(typeof(AvroDecoder).MakeByRefType(), "data");
 
     /// <exception cref="InvalidSchemaException">No data of the schema can be read as the type.</exception>
     public static AvroRead<T> Compile<T>(AvroType writer, ClrType type) =>
         (AvroRead<T>)new AvroReaderCompiler().Compile(writer, type);
 
     private Delegate Compile(AvroType writer, ClrType type) =>
-        Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), BuildValueRead(writer, type), _data)
+        Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type.Declared), BuildValueRead(writer, type), _decoderParameter)
             .Compile();
 
     /// <returns>An expression of the declared type, which may be a nullable value type.</returns>
@@ -110,12 +110,12 @@ internal sealed class AvroReaderCompiler
             throw new InvalidSchemaException(mismatch);
         }
 
-        if (!_records.TryGetValue((writer, type), out var reader))
+        if (!_recordReaders.TryGetValue((writer, type), out var reader))
         {
             CompiledAvroHelpers.CheckDepth();
             // Register the reader before its members are compiled, because the type may be recursive.
             reader = Activator.CreateInstance(typeof(AvroRecordReader<>).MakeGenericType(type))!;
-            _records[(writer, type)] = reader;
+            _recordReaders[(writer, type)] = reader;
             try
             {
                 SetBody(BuildFieldReads(writer, ClrTypes.GetRecord(type)));
@@ -130,11 +130,11 @@ internal sealed class AvroReaderCompiler
             }
         }
 
-        return Expression.Call(Expression.Constant(reader), nameof(AvroRecordReader<>.Read), null, _data);
+        return Expression.Call(Expression.Constant(reader), nameof(AvroRecordReader<>.Read), null, _decoderParameter);
 
         void SetBody(Expression body)
         {
-            var compiledBody = Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type), body, _data).Compile();
+            var compiledBody = Expression.Lambda(typeof(AvroRead<>).MakeGenericType(type), body, _decoderParameter).Compile();
             reader.GetType().GetProperty(nameof(AvroRecordReader<>.Body))!.SetValue(reader, compiledBody);
         }
     }
@@ -164,7 +164,7 @@ internal sealed class AvroReaderCompiler
             else
             {
                 steps.Add(Expression.Call(
-                    typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Skip), null, _data,
+                    typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.Skip), null, _decoderParameter,
                     Expression.Constant(AvroSkipper.Of(field.Type, _skippers))));
             }
         }
@@ -232,7 +232,7 @@ internal sealed class AvroReaderCompiler
                 typeof(CompiledAvroHelpers),
                 method,
                 [item.Declared],
-                _data,
+                _decoderParameter,
                 Expression.Constant(Compile(writer.Parts[0], item))),
             type.Type);
     }
@@ -258,7 +258,7 @@ internal sealed class AvroReaderCompiler
 
         return Expression.Call(
             typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadSymbol), [type],
-            _data, Expression.Constant(values), Expression.Constant(isKnown), Expression.Constant(writer));
+            _decoderParameter, Expression.Constant(values), Expression.Constant(isKnown), Expression.Constant(writer));
     }
 
     /// <returns>Null if the primitive value cannot be converted to the type.</returns>
@@ -304,7 +304,7 @@ internal sealed class AvroReaderCompiler
             AvroKind.Float when target == typeof(double) => Expression.Convert(value, target),
             AvroKind.Bytes when target == typeof(string) => CallHelper(nameof(CompiledAvroHelpers.TextOf), value),
             AvroKind.String when target == typeof(byte[]) =>
-                Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _data),
+                Expression.Call(typeof(CompiledAvroHelpers), nameof(CompiledAvroHelpers.ReadBytes), null, _decoderParameter),
             _ => null,
         };
     }
@@ -349,15 +349,15 @@ internal sealed class AvroReaderCompiler
         AvroKind.Long => CallDecoder(nameof(AvroDecoder.ReadLong)),
         AvroKind.Float => CallDecoder(nameof(AvroDecoder.ReadFloat)),
         AvroKind.Double => CallDecoder(nameof(AvroDecoder.ReadDouble)),
-        AvroKind.String => CallHelper(nameof(CompiledAvroHelpers.ReadString), _data),
-        AvroKind.Bytes => CallHelper(nameof(CompiledAvroHelpers.ReadBytes), _data),
-        AvroKind.Fixed => CallHelper(nameof(CompiledAvroHelpers.ReadFixed), _data, Expression.Constant(writer.Size)),
+        AvroKind.String => CallHelper(nameof(CompiledAvroHelpers.ReadString), _decoderParameter),
+        AvroKind.Bytes => CallHelper(nameof(CompiledAvroHelpers.ReadBytes), _decoderParameter),
+        AvroKind.Fixed => CallHelper(nameof(CompiledAvroHelpers.ReadFixed), _decoderParameter, Expression.Constant(writer.Size)),
         _ => null,
     };
 
     private MethodCallExpression CallDecoder(string method, params Expression[] arguments) =>
         Expression.Call(
-            _data, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
+            _decoderParameter, typeof(AvroDecoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, typeArguments: null, arguments);

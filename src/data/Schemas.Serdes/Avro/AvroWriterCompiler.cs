@@ -9,9 +9,9 @@ namespace Milena.Schemas.Serdes;
 /// </summary>
 internal sealed class AvroWriterCompiler
 {
-    private readonly Dictionary<(AvroType, Type), object> _records = [];
+    private readonly Dictionary<(AvroType, Type), object> _recordWriters = [];
     private readonly Dictionary<(AvroType, Type), string> _mismatches = [];
-    private readonly ParameterExpression _data = Expression.Parameter(typeof(AvroEncoder).MakeByRefType(), "data");
+    private readonly ParameterExpression _encoderParameter = Expression.Parameter(typeof(AvroEncoder).MakeByRefType(), "data");
 
     /// <exception cref="InvalidSchemaException">The type does not fit the schema.</exception>
     public static AvroWrite<T> Compile<T>(AvroType schema, ClrType type) =>
@@ -24,7 +24,7 @@ internal sealed class AvroWriterCompiler
             typeof(AvroWrite<>).MakeGenericType(type.Declared),
             BuildValueWrite(schema, type, value, place),
             value,
-            _data).Compile();
+            _encoderParameter).Compile();
     }
 
     /// <param name="value">An expression of the declared type. It is evaluated more than once.</param>
@@ -128,7 +128,7 @@ internal sealed class AvroWriterCompiler
                 BuildCollectionWrite(nameof(CompiledAvroHelpers.WriteMap), schema, type.Item!, value, place),
             (AvroKind.Enum, ClrKind.Enum) => BuildEnumWrite(schema, type.Type, value, place),
             (AvroKind.Enum, ClrKind.Value) when type.Type == typeof(string) =>
-                CallHelper(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _data),
+                CallHelper(nameof(CompiledAvroHelpers.WriteSymbol), value, Expression.Constant(schema), _encoderParameter),
             (_, ClrKind.Value or ClrKind.Enum) =>
                 BuildPrimitiveWrite(schema, type, value) ?? throw CreateMismatchError(schema, type, place),
             _ => throw CreateMismatchError(schema, type, place),
@@ -141,13 +141,13 @@ internal sealed class AvroWriterCompiler
             throw new InvalidSchemaException(mismatch);
         }
 
-        if (!_records.TryGetValue((schema, type), out var writer))
+        if (!_recordWriters.TryGetValue((schema, type), out var writer))
         {
             CompiledAvroHelpers.CheckDepth();
             var record = ClrTypes.GetRecord(type);
             // Register the writer before its members are compiled, because the type may be recursive.
             writer = Activator.CreateInstance(typeof(AvroRecordWriter<>).MakeGenericType(type))!;
-            _records[(schema, type)] = writer;
+            _recordWriters[(schema, type)] = writer;
             var body = writer.GetType().GetProperty(nameof(AvroRecordWriter<>.Body))!;
             try
             {
@@ -164,7 +164,7 @@ internal sealed class AvroWriterCompiler
             }
         }
 
-        return Expression.Call(Expression.Constant(writer), nameof(AvroRecordWriter<>.Write), null, value, _data);
+        return Expression.Call(Expression.Constant(writer), nameof(AvroRecordWriter<>.Write), null, value, _encoderParameter);
     }
 
     private Delegate CompileFields(AvroType schema, ClrRecord record)
@@ -191,7 +191,7 @@ internal sealed class AvroWriterCompiler
             else if (field.Default is not null)
             {
                 var encodedDefault = Expression.Constant(field.DefaultData);
-                steps.Add(CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), encodedDefault, _data));
+                steps.Add(CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), encodedDefault, _encoderParameter));
             }
             else
             {
@@ -209,13 +209,13 @@ internal sealed class AvroWriterCompiler
             typeof(AvroWrite<>).MakeGenericType(type),
             Expression.Block(typeof(void), variables, steps),
             value,
-            _data).Compile();
+            _encoderParameter).Compile();
 
     private MethodCallExpression BuildCollectionWrite(
         string method, AvroType schema, ClrType item, Expression value, string place) =>
         Expression.Call(
             typeof(CompiledAvroHelpers), method, [item.Declared],
-            value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _data);
+            value, Expression.Constant(Compile(schema.Parts[0], item, $"An item of {place}")), _encoderParameter);
 
     private MethodCallExpression BuildEnumWrite(AvroType schema, Type type, Expression value, string place)
     {
@@ -287,11 +287,11 @@ internal sealed class AvroWriterCompiler
             AvroKind.Double when isFloatingPoint || isInteger =>
                 CallEncoder(nameof(AvroEncoder.WriteDouble), Expression.Convert(value, typeof(double))),
             AvroKind.String when source == typeof(string) =>
-                CallHelper(nameof(CompiledAvroHelpers.WriteString), value, _data),
+                CallHelper(nameof(CompiledAvroHelpers.WriteString), value, _encoderParameter),
             AvroKind.Bytes when source == typeof(byte[]) =>
-                CallHelper(nameof(CompiledAvroHelpers.WriteBytes), value, _data),
+                CallHelper(nameof(CompiledAvroHelpers.WriteBytes), value, _encoderParameter),
             AvroKind.Fixed when source == typeof(byte[]) =>
-                CallHelper(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _data),
+                CallHelper(nameof(CompiledAvroHelpers.WriteFixed), value, Expression.Constant(schema.Size), _encoderParameter),
             _ => null,
         };
     }
@@ -308,12 +308,12 @@ internal sealed class AvroWriterCompiler
         if (schema.Kind == AvroKind.Bytes)
         {
             var bytes = CallHelper(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale);
-            return CallHelper(nameof(CompiledAvroHelpers.WriteBytes), bytes, _data);
+            return CallHelper(nameof(CompiledAvroHelpers.WriteBytes), bytes, _encoderParameter);
         }
 
         var size = Expression.Constant(schema.Size);
         var fixedBytes = CallHelper(nameof(CompiledAvroHelpers.BytesOf), value, precision, scale, size);
-        return CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), fixedBytes, _data);
+        return CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), fixedBytes, _encoderParameter);
     }
 
     private MethodCallExpression? BuildGuidWrite(AvroType schema, Expression value)
@@ -326,11 +326,11 @@ internal sealed class AvroWriterCompiler
         if (schema.Kind == AvroKind.String)
         {
             var text = CallHelper(nameof(CompiledAvroHelpers.TextOf), value);
-            return CallHelper(nameof(CompiledAvroHelpers.WriteString), text, _data);
+            return CallHelper(nameof(CompiledAvroHelpers.WriteString), text, _encoderParameter);
         }
 
         var bytes = CallHelper(nameof(CompiledAvroHelpers.BytesOf), value);
-        return CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), bytes, _data);
+        return CallHelper(nameof(CompiledAvroHelpers.WriteEncoded), bytes, _encoderParameter);
     }
 
     private MethodCallExpression BuildLongWrite(Expression value) =>
@@ -338,7 +338,7 @@ internal sealed class AvroWriterCompiler
 
     private MethodCallExpression CallEncoder(string method, params Expression[] arguments) =>
         Expression.Call(
-            _data, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
+            _encoderParameter, typeof(AvroEncoder).GetMethod(method, BindingFlags.Public | BindingFlags.Instance)!, arguments);
 
     private static MethodCallExpression CallHelper(string method, params Expression[] arguments) =>
         Expression.Call(typeof(CompiledAvroHelpers), method, typeArguments: null, arguments);

@@ -19,7 +19,7 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
 
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Entry> _entries = new();
     private readonly ConcurrentDictionary<(string Subject, KeyName Name), Lazy<Task>> _pendingFetches = new();
-    private long _sweptAt = options.Time.GetTimestamp();
+    private long _lastEvictionTimestamp = options.Time.GetTimestamp();
 
     public IDataKeys GetPreparedKeys(string subject) => new Prepared(this, subject);
 
@@ -102,9 +102,9 @@ internal sealed class KeyCache(KeyRegistry registry, SchemaRegistryOptions optio
     /// <summary>Removes expired keys. The cache could otherwise grow by one key for every data owner.</summary>
     private void EvictExpiredKeys(long now)
     {
-        if (options.Time.GetElapsedTime(Volatile.Read(ref _sweptAt), now) >= GracePeriod)
+        if (options.Time.GetElapsedTime(Volatile.Read(ref _lastEvictionTimestamp), now) >= GracePeriod)
         {
-            Volatile.Write(ref _sweptAt, now);
+            Volatile.Write(ref _lastEvictionTimestamp, now);
             foreach (var entry in _entries.Where(entry => IsPastGracePeriod(entry.Value)))
             {
                 _entries.TryRemove(entry);

@@ -13,7 +13,7 @@ namespace Milena.Schemas.Serdes;
 internal sealed class RegistryConnection : IDisposable
 {
     private const int MaxResponseBytes = 32 << 20;
-    private const int MaxShown = 200;
+    private const int MaxExcerptBytes = 200;
     private static readonly MediaTypeHeaderValue MediaType = new("application/vnd.schemaregistry.v1+json");
 
     private readonly Server[] _servers;
@@ -21,7 +21,7 @@ internal sealed class RegistryConnection : IDisposable
     private readonly HttpClient _http;
 
     /// <summary>The index of the server that responded last.</summary>
-    private volatile int _current;
+    private volatile int _lastServerIndex;
 
     /// <exception cref="FormatException">A URL cannot be used.</exception>
     public RegistryConnection(string urls, SchemaRegistryOptions options)
@@ -63,7 +63,7 @@ internal sealed class RegistryConnection : IDisposable
     private async Task<T> SendAsync<T>(string path, byte[]? body, JsonTypeInfo<T> type, CancellationToken cancellation)
         where T : class
     {
-        var first = _current;
+        var first = _lastServerIndex;
         var candidates = Enumerable.Range(0, _servers.Length).Select(i => (first + i) % _servers.Length).ToList();
         var failures = new Dictionary<int, RegistryException>();
         var backoff = _options.RetryBackoff;
@@ -75,7 +75,7 @@ internal sealed class RegistryConnection : IDisposable
                     .ConfigureAwait(false);
                 if (result is not null)
                 {
-                    _current = index;
+                    _lastServerIndex = index;
                     return result;
                 }
 
@@ -219,7 +219,7 @@ internal sealed class RegistryConnection : IDisposable
     private static string FormatBodyExcerpt(byte[] bytes) =>
         bytes.Length == 0
             ? "an empty body."
-            : Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, MaxShown)).ReplaceLineEndings(" ");
+            : Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, MaxExcerptBytes)).ReplaceLineEndings(" ");
 
     /// <param name="Url">The URL without a trailing slash and without credentials.</param>
     private sealed record Server(string Url, string? BasicAuth)

@@ -16,7 +16,7 @@ internal sealed class AvroDefaults
     // Caches the results for records. Missing members take their own defaults, which may again be records: without the
     // cache, the work would double with each level, and the check of a default that contains itself would never end. A
     // pair that is still being checked counts as not fitting.
-    private readonly Dictionary<(AvroType Record, JsonData Value), bool> _records = [];
+    private readonly Dictionary<(AvroType Record, JsonData Value), bool> _recordResults = [];
 
     private int _steps;
 
@@ -55,7 +55,7 @@ internal sealed class AvroDefaults
 
     private bool IsValidRecordDefault(AvroType record, JsonData value)
     {
-        if (_records.TryGetValue((record, value), out var cached))
+        if (_recordResults.TryGetValue((record, value), out var cached))
         {
             return cached;
         }
@@ -66,9 +66,9 @@ internal sealed class AvroDefaults
                 $"The defaults of the record '{record.Name!.Full}' are nested too deeply.");
         }
 
-        _records[(record, value)] = false;
+        _recordResults[(record, value)] = false;
         var isValid = record.Fields.All(HasValidValue);
-        _records[(record, value)] = isValid;
+        _recordResults[(record, value)] = isValid;
         return isValid;
 
         bool HasValidValue(AvroField field)

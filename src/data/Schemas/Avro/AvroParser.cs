@@ -22,8 +22,8 @@ internal sealed class AvroParser
             .ToDictionary(kind => kind.ToString().ToLowerInvariant());
 
     private readonly Dictionary<string, AvroType> _types = [];
-    private readonly Dictionary<JsonData, AvroType> _declared = new(ReferenceEqualityComparer.Instance);
-    private readonly List<(AvroType First, AvroType Second)> _definedTwice = [];
+    private readonly Dictionary<JsonData, AvroType> _typeByDeclaration = new(ReferenceEqualityComparer.Instance);
+    private readonly List<(AvroType First, AvroType Second)> _redefinitions = [];
     private readonly List<(AvroField Field, string Place)> _defaults = [];
     private readonly List<string> _pathSegments = [];
     private bool _isStrict;
@@ -41,15 +41,15 @@ internal sealed class AvroParser
             CheckDefaults();
         }
 
-        _declared.Clear();
-        _definedTwice.Clear();
+        _typeByDeclaration.Clear();
+        _redefinitions.Clear();
         _defaults.Clear();
         return type;
     }
 
     private void CheckRedefinitionsAreEqual()
     {
-        foreach (var (first, second) in _definedTwice)
+        foreach (var (first, second) in _redefinitions)
         {
             if (AvroWriter.WriteComparableDefinition(first) != AvroWriter.WriteComparableDefinition(second))
             {
@@ -88,7 +88,7 @@ internal sealed class AvroParser
         if (kind != AvroKind.Null && json.TextOf("name") is { } name)
         {
             var type = new AvroType(kind, AvroName.Of(name, json.TextOf("namespace") ?? currentNamespace));
-            _declared[json] = type;
+            _typeByDeclaration[json] = type;
             _types.TryAdd(type.Name!.Full, type);
             currentNamespace = type.Name.Space;
         }
@@ -174,7 +174,7 @@ internal sealed class AvroParser
 
     private AvroType ReadNamedType(JsonData json, string kind)
     {
-        if (!_declared.TryGetValue(json, out var type))
+        if (!_typeByDeclaration.TryGetValue(json, out var type))
         {
             throw CreateSchemaError($"the {kind} has no 'name'");
         }
@@ -207,7 +207,7 @@ internal sealed class AvroParser
         var firstDefinition = _types[name.Full];
         if (firstDefinition != type)
         {
-            _definedTwice.Add((firstDefinition, type));
+            _redefinitions.Add((firstDefinition, type));
         }
 
         return firstDefinition;
@@ -241,7 +241,7 @@ internal sealed class AvroParser
 
         record.Fields = inOrder;
         record.FieldsByName = byName;
-        record.RequiredFields = record.Fields.Count(field => field.Default == null);
+        record.RequiredFieldCount = record.Fields.Count(field => field.Default == null);
 
         AvroField ReadUniqueField(JsonData fieldJson, int position)
         {

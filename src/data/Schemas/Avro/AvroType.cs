@@ -107,7 +107,7 @@ internal sealed class AvroType(AvroKind kind, AvroName? name = null)
     public int FindField(string name) => FieldsByName.TryGetValue(name, out var field) ? field.Position : -1;
 
     /// <summary>How many fields have no default.</summary>
-    public int RequiredFields { get; set; }
+    public int RequiredFieldCount { get; set; }
 
     public IReadOnlyList<string> Symbols { get; private set; } = [];
 

@@ -110,7 +110,7 @@ internal static class JsonValues
     }
 
     /// <inheritdoc cref="GetUtf8" path="/exception"/>
-    public static void CheckTexts(JsonElement json)
+    public static void ValidateStrings(JsonElement json)
     {
         var path = new DataPath();
         try
@@ -180,7 +180,7 @@ internal static class JsonValues
     }
 
     /// <summary>Reads bytes from a string in which each character stands for one byte (ISO-8859-1).</summary>
-    public static bool TryGetLatin(JsonElement json, out byte[] bytes)
+    public static bool TryGetLatin1Bytes(JsonElement json, out byte[] bytes)
     {
         bytes = [];
         if (json.ValueKind != JsonValueKind.String)
@@ -235,7 +235,7 @@ internal static class JsonValues
     }
 
     /// <summary>Writes bytes as a string in which each character stands for one byte (ISO-8859-1).</summary>
-    public static void WriteLatin(Utf8JsonWriter json, ReadOnlySpan<byte> bytes)
+    public static void WriteLatin1String(Utf8JsonWriter json, ReadOnlySpan<byte> bytes)
     {
         CheckLength(bytes.Length);
         var text = ArrayPool<char>.Shared.Rent(bytes.Length);

@@ -133,11 +133,11 @@ internal static class JsonText
     public static string NormalizeNumber(string json) => json switch
     {
         "-0" => "0",
-        _ when IsWhole(json) => json,
+        _ when IsIntegerLiteral(json) => json,
         _ => FormatLikeJava(double.Parse(json, CultureInfo.InvariantCulture)),
     };
 
-    public static bool IsWhole(string number) => number.AsSpan().IndexOfAny('.', 'e', 'E') < 0;
+    public static bool IsIntegerLiteral(string number) => number.AsSpan().IndexOfAny('.', 'e', 'E') < 0;
 
     /// <summary>
     /// Formats a number like Java's <c>Double.toString</c>. NaN and the infinities are put in quotes.
@@ -160,7 +160,7 @@ internal static class JsonText
     }
 
     /// <summary>Formats a number like Java's <c>Float.toString</c>.</summary>
-    public static string JavaText(float number)
+    public static string FormatFloatLikeJava(float number)
     {
         if (!float.IsFinite(number))
         {

@@ -51,7 +51,7 @@ internal sealed class JsonSchemaDocument
              "dependentRequired", "dependentSchemas", "unevaluatedProperties"]),
     ];
 
-    private readonly Dictionary<string, JsonData> _resources = [];
+    private readonly Dictionary<string, JsonData> _schemasByUri = [];
     private readonly Dictionary<JsonData, string> _baseUris = new(ReferenceEqualityComparer.Instance);
     private readonly ConcurrentDictionary<JsonData, JsonSchemaNode> _nodes = new(ReferenceEqualityComparer.Instance);
     private readonly Dictionary<JsonData, JsonData> _targets = new(ReferenceEqualityComparer.Instance);
@@ -61,25 +61,25 @@ internal sealed class JsonSchemaDocument
     // schemas.
     private readonly Queue<JsonData> _unresolved = [];
     private readonly bool _isStrict;
-    private readonly bool _hidesSiblings;
+    private readonly bool _ignoresRefSiblings;
 
     public JsonSchemaDocument(JsonData root, IEnumerable<(string Name, JsonData Schema)> references, bool isStrict)
     {
         var draft = root.TextOf("$schema") ?? "";
         var isAfterDraft7 = draft.Contains("2019-09", StringComparison.Ordinal)
             || draft.Contains("2020-12", StringComparison.Ordinal);
-        _hidesSiblings = !isAfterDraft7;
+        _ignoresRefSiblings = !isAfterDraft7;
         foreach (var (name, schema) in references)
         {
             var uri = ToAbsoluteUri(RootUri, name);
-            _resources.TryAdd(name, schema);
-            _resources.TryAdd(uri, schema);
+            _schemasByUri.TryAdd(name, schema);
+            _schemasByUri.TryAdd(uri, schema);
             VisitSchema(schema, uri, "");
         }
 
         // Set only now, so that the referenced schemas above are read leniently.
         _isStrict = isStrict;
-        _resources[RootUri] = root;
+        _schemasByUri[RootUri] = root;
         VisitSchema(root, RootUri, "");
         while (_unresolved.TryDequeue(out var schema))
         {
@@ -93,7 +93,7 @@ internal sealed class JsonSchemaDocument
     public JsonSchemaNode Root { get; }
 
     /// <summary>Whether the keywords next to a <c>$ref</c> are ignored.</summary>
-    public bool HidesSiblings => _hidesSiblings;
+    public bool IgnoresRefSiblings => _ignoresRefSiblings;
 
     /// <summary>The target of a schema's <c>$ref</c>; null if it has no <c>$ref</c>.</summary>
     public JsonData? FindReferenceTarget(JsonData schema) => _targets.GetValueOrDefault(schema);
@@ -138,7 +138,7 @@ internal sealed class JsonSchemaDocument
 
         foreach (var anchor in new[] { schema.TextOf("$anchor"), schema.TextOf("$dynamicAnchor") })
         {
-            _resources.TryAdd($"{baseUri}#{anchor}", schema);
+            _schemasByUri.TryAdd($"{baseUri}#{anchor}", schema);
         }
 
         foreach (var (keyword, value) in schema.Members)
@@ -183,7 +183,7 @@ internal sealed class JsonSchemaDocument
         // Draft 4 uses "id" instead of "$id". A property that is named "id" is not mistaken for it, because its value
         // is not a string.
         var id = schema.TextOf("$id") ?? schema.TextOf("id");
-        var isHiddenByReference = _hidesSiblings && schema["$ref"] != null;
+        var isHiddenByReference = _ignoresRefSiblings && schema["$ref"] != null;
         if (id == null || isHiddenByReference)
         {
             return outerBaseUri;
@@ -191,8 +191,8 @@ internal sealed class JsonSchemaDocument
 
         var uri = ToAbsoluteUri(outerBaseUri, id);
         var uriWithoutFragment = uri.Split('#')[0];
-        _resources.TryAdd(uri.TrimEnd('#'), schema);
-        _resources.TryAdd(uriWithoutFragment, schema);
+        _schemasByUri.TryAdd(uri.TrimEnd('#'), schema);
+        _schemasByUri.TryAdd(uriWithoutFragment, schema);
         return uriWithoutFragment;
     }
 
@@ -269,7 +269,7 @@ internal sealed class JsonSchemaDocument
     }
 
     /// <summary>Whether <c>$ref</c> is the schema's only keyword, or the draft ignores the other keywords.</summary>
-    private bool IsOnlyReference(JsonData schema) => _hidesSiblings || schema.Members.Count == 1;
+    private bool IsOnlyReference(JsonData schema) => _ignoresRefSiblings || schema.Members.Count == 1;
 
     private static string? GetDynamicReference(JsonData schema) =>
         schema.TextOf("$dynamicRef") ?? schema.TextOf("$recursiveRef");
@@ -299,8 +299,8 @@ internal sealed class JsonSchemaDocument
 
         var parts = reference.Split('#', 2);
         var uri = parts[0].Length == 0 ? baseUri : ToAbsoluteUri(baseUri, parts[0]);
-        var resource = _resources.GetValueOrDefault(uri) ?? _resources.GetValueOrDefault(parts[0])
-            ?? _resources.GetValueOrDefault(parts[0].Replace("./", "", StringComparison.Ordinal));
+        var resource = _schemasByUri.GetValueOrDefault(uri) ?? _schemasByUri.GetValueOrDefault(parts[0])
+            ?? _schemasByUri.GetValueOrDefault(parts[0].Replace("./", "", StringComparison.Ordinal));
         if (resource == null)
         {
             return null;
@@ -311,7 +311,7 @@ internal sealed class JsonSchemaDocument
         {
             "" => resource,
             ['/', ..] => FollowJsonPointer(resource, fragment),
-            _ => _resources.GetValueOrDefault($"{uri}#{fragment}"),
+            _ => _schemasByUri.GetValueOrDefault($"{uri}#{fragment}"),
         };
         if (target?.Kind == JsonKind.Object && !_baseUris.ContainsKey(target))
         {

@@ -263,7 +263,7 @@ internal sealed class ProtoComparison(
         }
 
         // Messages that the two files declare themselves are compared at their declarations, not here.
-        if (readerTypes.IsOwn(readerType) && writerTypes.IsOwn(writerType))
+        if (readerTypes.IsDeclaredInThisFile(readerType) && writerTypes.IsDeclaredInThisFile(writerType))
         {
             return true;
         }

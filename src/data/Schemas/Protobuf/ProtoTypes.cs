@@ -121,7 +121,7 @@ internal sealed class ProtoTypes
     public static string QualifyName(string? scope, string name) =>
         string.IsNullOrEmpty(scope) ? name : $"{scope}.{name}";
 
-    public bool IsOwn(ProtoType type) => type.File == _file;
+    public bool IsDeclaredInThisFile(ProtoType type) => type.File == _file;
 
     private static string GetEnclosingScope(string scope) => scope[..Math.Max(0, scope.LastIndexOf('.'))];
 

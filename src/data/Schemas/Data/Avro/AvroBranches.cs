@@ -69,7 +69,7 @@ internal static class AvroBranches
     }
 
     /// <summary>Whether a record or map branch of the union can hold the object as it is.</summary>
-    public static bool HasObjectFor(AvroType union, JsonElement json) =>
+    public static bool HasBranchForObject(AvroType union, JsonElement json) =>
         json.ValueKind == JsonValueKind.Object
         && union.Parts.Take(MaxBranchesTried).Any(branch => CanHold(branch, json, isPlain: true));
 
@@ -104,7 +104,7 @@ internal static class AvroBranches
 
         if (!isPlain)
         {
-            return JsonValues.TryGetLatin(json, out bytes);
+            return JsonValues.TryGetLatin1Bytes(json, out bytes);
         }
 
         bytes = null;
@@ -155,6 +155,6 @@ internal static class AvroBranches
             }
         }
 
-        return requiredFieldsPresent >= record.RequiredFields;
+        return requiredFieldsPresent >= record.RequiredFieldCount;
     }
 }

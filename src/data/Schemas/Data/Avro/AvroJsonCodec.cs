@@ -119,7 +119,7 @@ internal sealed class AvroJsonCodec(AvroType type, bool isPlain = false)
             if (namesBranch && isPlain)
             {
                 // Plain JSON names a branch only if the value alone is ambiguous.
-                namesBranch = !AvroBranches.HasObjectFor(union, json);
+                namesBranch = !AvroBranches.HasBranchForObject(union, json);
             }
 
             if (namesBranch)

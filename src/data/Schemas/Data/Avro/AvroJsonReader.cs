@@ -33,16 +33,16 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
     private ref struct Value(ReadOnlySpan<byte> data, Utf8JsonWriter json, DataPath path, bool isPlain)
     {
         private readonly long _outputLimit = JsonValues.GetOutputLimit(json);
-        private AvroDecoder _data = new(data);
+        private AvroDecoder _decoder = new(data);
 
-        public readonly int Remaining => _data.Remaining;
+        public readonly int Remaining => _decoder.Remaining;
 
         public void Read(AvroReadPlan plan)
         {
             switch (plan.Action)
             {
                 case AvroAction.FromUnion:
-                    Read(plan.Parts[_data.ReadBranch(plan.Parts.Length)]);
+                    Read(plan.Parts[_decoder.ReadBranch(plan.Parts.Length)]);
                     break;
                 case AvroAction.IntoUnion:
                     ReadBranch(plan);
@@ -53,10 +53,10 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
                 case AvroAction.Fixed:
                     if (plan.Writer.Size == 0)
                     {
-                        _data.ReadNull();
+                        _decoder.ReadNull();
                     }
 
-                    WriteBytes(_data.ReadFixed(plan.Writer.Size), plan.Reader);
+                    WriteBytes(_decoder.ReadFixed(plan.Writer.Size), plan.Reader);
                     break;
                 case AvroAction.Enum:
                     ReadEnum(plan);
@@ -77,7 +77,7 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
 
         private void ReadEnum(AvroReadPlan plan)
         {
-            var writerIndex = _data.ReadSymbol(plan.Symbols.Length);
+            var writerIndex = _decoder.ReadSymbol(plan.Symbols.Length);
             var readerIndex = plan.Symbols[writerIndex];
             if (readerIndex < 0)
             {
@@ -111,35 +111,35 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
             switch (writer)
             {
                 case AvroKind.Null:
-                    _data.ReadNull();
+                    _decoder.ReadNull();
                     json.WriteNullValue();
                     break;
                 case AvroKind.Boolean:
-                    json.WriteBooleanValue(_data.ReadBoolean());
+                    json.WriteBooleanValue(_decoder.ReadBoolean());
                     break;
                 case AvroKind.Int:
-                    WriteNumber(_data.ReadInt(), type);
+                    WriteNumber(_decoder.ReadInt(), type);
                     break;
                 case AvroKind.Long:
-                    WriteNumber(_data.ReadLong(), type);
+                    WriteNumber(_decoder.ReadLong(), type);
                     break;
                 case AvroKind.Float when reader == AvroKind.Float:
-                    JsonValues.WriteSingle(json, _data.ReadFloat());
+                    JsonValues.WriteSingle(json, _decoder.ReadFloat());
                     break;
                 case AvroKind.Float:
-                    JsonValues.WriteDouble(json, _data.ReadFloat());
+                    JsonValues.WriteDouble(json, _decoder.ReadFloat());
                     break;
                 case AvroKind.Double:
-                    JsonValues.WriteDouble(json, _data.ReadDouble());
+                    JsonValues.WriteDouble(json, _decoder.ReadDouble());
                     break;
                 default:
                     if (reader == AvroKind.String)
                     {
-                        JsonValues.WriteText(json, _data.ReadString());
+                        JsonValues.WriteText(json, _decoder.ReadString());
                     }
                     else
                     {
-                        var bytes = writer == AvroKind.String ? _data.ReadString() : _data.ReadBytes();
+                        var bytes = writer == AvroKind.String ? _decoder.ReadString() : _decoder.ReadBytes();
                         WriteBytes(bytes, type);
                     }
 
@@ -155,7 +155,7 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
             }
             else
             {
-                JsonValues.WriteLatin(json, bytes);
+                JsonValues.WriteLatin1String(json, bytes);
             }
         }
 
@@ -186,33 +186,33 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
         {
             if (plan.Writer.Fields.Count == 0)
             {
-                _data.ReadNull();
+                _decoder.ReadNull();
             }
 
             JsonValues.CheckLimit(json, _outputLimit);
             json.WriteStartObject();
             foreach (var field in plan.Fields)
             {
-                if (field.Skipper is { } skipper && !skipper.TrySkip(ref _data))
+                if (field.Skipper is { } skipper && !skipper.TrySkip(ref _decoder))
                 {
                     throw new FormatException("The data of a field that this schema does not have is damaged.");
                 }
 
                 // Through aliases, several of the reader's fields may read the same bytes.
-                var fieldStart = _data;
+                var fieldStart = _decoder;
                 foreach (var target in field.Targets)
                 {
-                    _data = fieldStart;
+                    _decoder = fieldStart;
                     ReadField(target.Field, target.Name, target.Reading);
                 }
             }
 
-            foreach (var missing in plan.Missing)
+            foreach (var missing in plan.MissingFields)
             {
-                var recordDecoder = _data;
-                _data = new AvroDecoder(missing.Field.DefaultData);
+                var recordDecoder = _decoder;
+                _decoder = new AvroDecoder(missing.Field.DefaultData);
                 ReadField(missing.Field, missing.Name, missing.Reading);
-                _data = recordDecoder;
+                _decoder = recordDecoder;
             }
 
             json.WriteEndObject();
@@ -230,7 +230,7 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
         {
             json.WriteStartArray();
             var index = 0;
-            for (var count = _data.ReadBlock(); count > 0; count = _data.ReadBlock())
+            for (var count = _decoder.ReadBlock(); count > 0; count = _decoder.ReadBlock())
             {
                 for (; count > 0; count--)
                 {
@@ -248,13 +248,13 @@ internal class AvroJsonReader(AvroReadPlan rootPlan, bool isPlain = false) : IJs
         {
             json.WriteStartObject();
             var index = 0;
-            for (var count = _data.ReadBlock(); count > 0; count = _data.ReadBlock())
+            for (var count = _decoder.ReadBlock(); count > 0; count = _decoder.ReadBlock())
             {
                 for (; count > 0; count--)
                 {
                     JsonValues.CheckLimit(json, _outputLimit);
                     path.Enter(index++);
-                    JsonValues.WriteName(json, _data.ReadString());
+                    JsonValues.WriteName(json, _decoder.ReadString());
                     Read(value);
                     path.Leave();
                 }

@@ -61,7 +61,7 @@ internal sealed class AvroReadPlan(AvroType reader, AvroType writer)
     public AvroFieldReadPlan[] Fields { get; set; } = [];
 
     /// <summary>The reader's fields that the writer does not have.</summary>
-    public AvroMissingField[] Missing { get; set; } = [];
+    public AvroMissingField[] MissingFields { get; set; } = [];
 }
 
 /// <summary>A field of the writer's record.</summary>

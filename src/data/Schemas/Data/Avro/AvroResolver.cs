@@ -177,7 +177,7 @@ internal sealed class AvroResolver
         }
 
         plan.Fields = [.. writer.Fields.Select(field => PlanWriterField(field, targets[field.Position]))];
-        plan.Missing = [.. missing];
+        plan.MissingFields = [.. missing];
     }
 
     private static AvroField? FindWriterField(AvroType writer, AvroField readerField)

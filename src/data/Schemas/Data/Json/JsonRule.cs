@@ -20,7 +20,7 @@ internal enum JsonTypes
 internal sealed class JsonRule
 {
     /// <summary>Whether this is the schema <c>false</c>, which accepts no value.</summary>
-    public bool IsNothing { get; set; }
+    public bool RejectsEverything { get; set; }
 
     public JsonTypes Types { get; set; }
 
@@ -53,9 +53,9 @@ internal sealed class JsonRule
 
     public bool HasUniqueItems { get; set; }
 
-    public JsonRule[] FirstItems { get; set; } = [];
+    public JsonRule[] PrefixItems { get; set; } = [];
 
-    /// <summary>The rule for the items that follow <see cref="FirstItems"/>.</summary>
+    /// <summary>The rule for the items that follow <see cref="PrefixItems"/>.</summary>
     public JsonRule? Items { get; set; }
 
     public JsonRule? Contains { get; set; }

@@ -8,13 +8,13 @@ internal sealed class JsonRules(JsonSchemaDocument document)
     private readonly Dictionary<JsonData, JsonRule> _rules = new(ReferenceEqualityComparer.Instance);
 
     // A queue instead of recursion, because definitions that refer to each other can form a long chain.
-    private readonly Queue<(JsonData Schema, JsonRule Rule)> _unread = [];
+    private readonly Queue<(JsonData Schema, JsonRule Rule)> _pendingSchemas = [];
 
     public static JsonRule Read(JsonSchemaDocument document, JsonData root)
     {
         var rules = new JsonRules(document);
         var rootRule = rules.GetOrQueueRule(root);
-        while (rules._unread.TryDequeue(out var next))
+        while (rules._pendingSchemas.TryDequeue(out var next))
         {
             rules.ReadKeywords(next.Schema, next.Rule);
         }
@@ -28,7 +28,7 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         {
             rule = new JsonRule();
             _rules[schema] = rule;
-            _unread.Enqueue((schema, rule));
+            _pendingSchemas.Enqueue((schema, rule));
         }
 
         return rule;
@@ -36,9 +36,9 @@ internal sealed class JsonRules(JsonSchemaDocument document)
 
     private void ReadKeywords(JsonData schema, JsonRule rule)
     {
-        rule.IsNothing = schema.IsFalse;
+        rule.RejectsEverything = schema.IsFalse;
         var target = document.FindReferenceTarget(schema);
-        if (target != null && document.HidesSiblings)
+        if (target != null && document.IgnoresRefSiblings)
         {
             rule.AllOf = [GetOrQueueRule(target)];
             return;
@@ -138,12 +138,12 @@ internal sealed class JsonRules(JsonSchemaDocument document)
         // Up to draft 2019-09, a list under "items" means what "prefixItems" means in later drafts.
         if (schema["items"] is { Kind: JsonKind.Array })
         {
-            rule.FirstItems = GetRuleList(schema["items"]);
+            rule.PrefixItems = GetRuleList(schema["items"]);
             rule.Items = GetOptionalRule(schema["additionalItems"]);
         }
         else
         {
-            rule.FirstItems = GetRuleList(schema["prefixItems"]);
+            rule.PrefixItems = GetRuleList(schema["prefixItems"]);
             rule.Items = GetOptionalRule(schema["items"]);
         }
 

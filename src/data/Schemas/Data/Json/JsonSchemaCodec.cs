@@ -68,7 +68,7 @@ internal sealed class JsonSchemaCodec(JsonRule rule) : IJsonCodec
         catch (InvalidOperationException exception) when (exception is not ObjectDisposedException)
         {
             // Find the invalid string and report its place, because the error from System.Text.Json does not.
-            JsonValues.CheckTexts(json);
+            JsonValues.ValidateStrings(json);
             throw new FormatException($"/: {exception.Message}", exception);
         }
     }

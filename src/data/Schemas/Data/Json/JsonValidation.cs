@@ -56,7 +56,7 @@ internal sealed class JsonValidation(long length)
             throw new FormatException("The schema refers to itself without end, or the document is nested too deeply.");
         }
 
-        if (rule.IsNothing)
+        if (rule.RejectsEverything)
         {
             return ReportProblem($"nothing is allowed here (false)");
         }
@@ -207,7 +207,7 @@ internal sealed class JsonValidation(long length)
         foreach (var item in value.EnumerateArray())
         {
             _path.Enter(index);
-            var itemRule = index < rule.FirstItems.Length ? rule.FirstItems[index] : rule.Items;
+            var itemRule = index < rule.PrefixItems.Length ? rule.PrefixItems[index] : rule.Items;
             if (itemRule != null)
             {
                 evaluated?.Items.Add(index);
@@ -298,7 +298,7 @@ internal sealed class JsonValidation(long length)
         if (!isEvaluated && rule.AdditionalProperties is { } additional)
         {
             isEvaluated = true;
-            if (additional.IsNothing)
+            if (additional.RejectsEverything)
             {
                 return ReportProblem($"the schema has no such property (additionalProperties)");
             }

@@ -16,7 +16,7 @@ internal static class ProtoChecker
             return ProtoCompatibility.Damaged;
         }
 
-        var requiredCount = shape.Required.Length;
+        var requiredCount = shape.RequiredFields.Length;
         // One bit for each required field, which is set when the field occurs.
         Span<ulong> presentBits = stackalloc ulong[MaxOnStack / BitsPerWord];
         if (requiredCount > MaxOnStack)

@@ -13,9 +13,9 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
 
     private readonly ReadOnlySpan<byte> _data = data;
 
-    public int At { get; private set; } = at;
+    public int Position { get; private set; } = at;
 
-    public readonly bool IsAtEnd => At == _data.Length;
+    public readonly bool IsAtEnd => Position == _data.Length;
 
     /// <summary>
     /// Reads a tag: a varint with the wire type in its lowest three bits, and the field number above.
@@ -32,9 +32,9 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
     public bool TryReadVarint(out ulong value)
     {
         value = 0;
-        for (var shift = 0; shift < MaxVarintBits && At < _data.Length; shift += 7)
+        for (var shift = 0; shift < MaxVarintBits && Position < _data.Length; shift += 7)
         {
-            var next = _data[At++];
+            var next = _data[Position++];
             value |= (ulong)(next & 0x7F) << shift;
             if (next < 0x80)
             {
@@ -55,21 +55,21 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
         }
 
         var length = wire == ProtoWire.Fixed32 ? sizeof(uint) : sizeof(ulong);
-        if (_data.Length - At < length)
+        if (_data.Length - Position < length)
         {
             return false;
         }
 
         if (wire == ProtoWire.Fixed32)
         {
-            bits = BinaryPrimitives.ReadUInt32LittleEndian(_data[At..]);
+            bits = BinaryPrimitives.ReadUInt32LittleEndian(_data[Position..]);
         }
         else
         {
-            bits = BinaryPrimitives.ReadUInt64LittleEndian(_data[At..]);
+            bits = BinaryPrimitives.ReadUInt64LittleEndian(_data[Position..]);
         }
 
-        At += length;
+        Position += length;
         return true;
     }
 
@@ -80,7 +80,7 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
         content = [];
         if (wire == ProtoWire.StartGroup)
         {
-            var start = At;
+            var start = Position;
             if (!TrySkipGroup(number, depth + 1, out var end))
             {
                 return false;
@@ -90,13 +90,13 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
             return true;
         }
 
-        if (!TryReadVarint(out var length) || length > (ulong)(_data.Length - At))
+        if (!TryReadVarint(out var length) || length > (ulong)(_data.Length - Position))
         {
             return false;
         }
 
-        content = _data.Slice(At, (int)length);
-        At += (int)length;
+        content = _data.Slice(Position, (int)length);
+        Position += (int)length;
         return true;
     }
 
@@ -111,7 +111,7 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
 
     private bool TrySkipGroup(int number, int depth, out int end)
     {
-        end = At;
+        end = Position;
         while (depth <= MaxDepth && TryReadTag(out var innerNumber, out var wire))
         {
             if (wire == ProtoWire.EndGroup)
@@ -124,7 +124,7 @@ internal ref struct ProtoDecoder(ReadOnlySpan<byte> data, int at = 0)
                 return false;
             }
 
-            end = At;
+            end = Position;
         }
 
         return false;

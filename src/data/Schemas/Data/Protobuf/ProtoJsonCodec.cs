@@ -191,9 +191,9 @@ internal sealed class ProtoJsonCodec(ProtoShapes shapes, ProtoShape shape) : Pro
                 path.Leave();
             }
 
-            if (requiredFieldsPresent < shape.Required.Length)
+            if (requiredFieldsPresent < shape.RequiredFields.Length)
             {
-                var names = string.Join(", ", shape.Required.Take(MaxFieldsInError).Select(field => field.Name));
+                var names = string.Join(", ", shape.RequiredFields.Take(MaxFieldsInError).Select(field => field.Name));
                 throw new FormatException($"A required field of '{shape.Name}' is missing: it needs {names}.");
             }
         }

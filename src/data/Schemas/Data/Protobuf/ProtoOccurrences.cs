@@ -30,7 +30,7 @@ internal readonly struct ProtoOccurrences : IDisposable
         var decoder = new ProtoDecoder(data);
         while (!decoder.IsAtEnd)
         {
-            var tagStart = decoder.At;
+            var tagStart = decoder.Position;
             if (!decoder.TryReadTag(out var number, out var wire) || !decoder.TrySkip(number, wire, depth))
             {
                 throw new FormatException(

@@ -140,7 +140,7 @@ internal sealed class ProtoEnumShape(string name, ProtoEnum type)
     /// <summary>Whether this is <c>google.protobuf.NullValue</c>, whose only constant maps to JSON null.</summary>
     public bool IsNull { get; } = name == "google.protobuf.NullValue";
 
-    public int First { get; } = type.Constants.Count > 0 ? type.Constants[0].Number : 0;
+    public int FirstNumber { get; } = type.Constants.Count > 0 ? type.Constants[0].Number : 0;
 
     /// <summary>The constants, in the order of the schema.</summary>
     public IReadOnlyCollection<string> Names => _numbers.Keys;
@@ -178,9 +178,9 @@ internal sealed class ProtoShape
     public ProtoFieldShape[] Fields => _content.Value.Fields;
 
     /// <summary>The fields that JSON always shows, and the required fields.</summary>
-    public ProtoFieldShape[] Always => _content.Value.Always;
+    public ProtoFieldShape[] AlwaysWrittenFields => _content.Value.AlwaysWrittenFields;
 
-    public ProtoFieldShape[] Required => _content.Value.Required;
+    public ProtoFieldShape[] RequiredFields => _content.Value.RequiredFields;
 
     public bool HasOneOfs => _content.Value.HasOneOfs;
 
@@ -206,13 +206,13 @@ internal sealed class ProtoShape
         public Content(ProtoFieldShape[] fields)
         {
             Fields = fields;
-            Required = [.. fields.Where(field => field.IsRequired)];
-            for (var i = 0; i < Required.Length; i++)
+            RequiredFields = [.. fields.Where(field => field.IsRequired)];
+            for (var i = 0; i < RequiredFields.Length; i++)
             {
-                Required[i].RequiredIndex = i;
+                RequiredFields[i].RequiredIndex = i;
             }
 
-            Always = [.. fields.Where(field => field.IsRequired || field.ShowsDefault)];
+            AlwaysWrittenFields = [.. fields.Where(field => field.IsRequired || field.ShowsDefault)];
             HasOneOfs = fields.Any(field => field.OneOf >= 0);
             foreach (var field in fields)
             {
@@ -237,9 +237,9 @@ internal sealed class ProtoShape
 
         public ProtoFieldShape[] Fields { get; }
 
-        public ProtoFieldShape[] Always { get; }
+        public ProtoFieldShape[] AlwaysWrittenFields { get; }
 
-        public ProtoFieldShape[] Required { get; }
+        public ProtoFieldShape[] RequiredFields { get; }
 
         public bool HasOneOfs { get; }
 

@@ -140,7 +140,7 @@ internal sealed class ProtoShapes(ProtoTypes types)
     {
         if (declaredDefault is null)
         {
-            return shape with { Default = (ulong)(shape.Enum?.First ?? 0) };
+            return shape with { Default = (ulong)(shape.Enum?.FirstNumber ?? 0) };
         }
 
         if (shape.Kind is ProtoKind.String or ProtoKind.Bytes)

@@ -5,7 +5,7 @@ namespace Milena.Schemas;
 /// </summary>
 internal static class AvroNames
 {
-    public const string Space = "io.confluent.connect.avro";
+    public const string Namespace = "io.confluent.connect.avro";
 
     /// <summary>The name of an unnamed struct. Further ones in the same schema get a number appended.</summary>
     public const string Default = "ConnectDefault";
@@ -19,13 +19,13 @@ internal static class AvroNames
     public const string Value = "value";
 
     /// <summary>A struct with one field for each branch of a union, of which only one has a value.</summary>
-    public const string Union = $"{Space}.Union";
+    public const string Union = $"{Namespace}.Union";
 
     /// <summary>
     /// The schema parameter with the name of the enum that a string came from. Also the prefix of one parameter per
     /// symbol.
     /// </summary>
-    public const string Enum = $"{Space}.Enum";
+    public const string Enum = $"{Namespace}.Enum";
 
     public const string ConnectType = "connect.type";
     public const string ConnectInternalType = "connect.internal.type";

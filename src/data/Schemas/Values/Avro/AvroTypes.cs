@@ -25,7 +25,7 @@ internal sealed class AvroTypes(ValueForm form)
         }
 
         var hasKeyAndValue = type.FindField(AvroNames.Key) >= 0 && type.FindField(AvroNames.Value) >= 0;
-        var isMarkedAsEntry = type.Name is { Name: AvroNames.MapEntry, Space: AvroNames.Space }
+        var isMarkedAsEntry = type.Name is { Name: AvroNames.MapEntry, Space: AvroNames.Namespace }
             || type.TextOf(AvroNames.ConnectInternalType) == AvroNames.MapEntry;
         return hasKeyAndValue && isMarkedAsEntry;
     }
@@ -117,7 +117,7 @@ internal sealed class AvroTypes(ValueForm form)
 
     private DataType MapRecord(AvroType record)
     {
-        var isUnnamed = record.Name!.Space == AvroNames.Space
+        var isUnnamed = record.Name!.Space == AvroNames.Namespace
             && record.Name.Name.StartsWith(AvroNames.Default, StringComparison.Ordinal);
         return new DataType(DataKind.Struct)
         {

@@ -5,7 +5,7 @@ namespace Milena.Schemas;
 /// <summary>Decodes Avro binary data into .NET values, represented as the <see cref="ValueForm"/> defines.</summary>
 internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
 {
-    private AvroDecoder _from = new(data);
+    private AvroDecoder _decoder = new(data);
 
     /// <param name="type">The type that <see cref="AvroTypes"/> gives to <paramref name="schema"/>.</param>
     /// <exception cref="FormatException">The data is damaged, or has a value that the form cannot hold.</exception>
@@ -27,7 +27,7 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
     {
         var reader = new AvroValueReader(data, form);
         var value = reader.Read(schema, type);
-        length = data.Length - reader._from.Remaining;
+        length = data.Length - reader._decoder.Remaining;
         return value;
     }
 
@@ -60,18 +60,18 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
         switch (schema.Kind)
         {
             case AvroKind.Int when type.Kind != DataKind.Int32:
-                return form.OfNumber(type, _from.ReadInt());
+                return form.OfNumber(type, _decoder.ReadInt());
             case AvroKind.Long when type.Kind != DataKind.Int64:
-                return form.OfNumber(type, _from.ReadLong());
+                return form.OfNumber(type, _decoder.ReadLong());
             case AvroKind.Bytes:
-                return ConvertBytes(_from.ReadBytes(), type);
+                return ConvertBytes(_decoder.ReadBytes(), type);
             case AvroKind.Fixed:
                 if (schema.Size == 0)
                 {
-                    _from.ReadNull();
+                    _decoder.ReadNull();
                 }
 
-                return ConvertBytes(_from.ReadFixed(schema.Size), type);
+                return ConvertBytes(_decoder.ReadFixed(schema.Size), type);
             case AvroKind.Union:
                 return ReadBranch(schema, type);
             case AvroKind.Record:
@@ -79,7 +79,7 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
             case AvroKind.Array or AvroKind.Map:
                 return type.Kind == DataKind.Map ? ReadMap(schema, type) : ReadList(schema.Parts[0], type.Item!);
             default:
-                return ReadScalar(schema, ref _from);
+                return ReadScalar(schema, ref _decoder);
         }
     }
 
@@ -88,7 +88,7 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
 
     private object? ReadBranch(AvroType union, DataType type)
     {
-        var index = _from.ReadBranch(union.Parts.Count);
+        var index = _decoder.ReadBranch(union.Parts.Count);
         var branch = union.Parts[index];
         if (branch.Kind == AvroKind.Null || type.Kind != DataKind.Choice)
         {
@@ -107,7 +107,7 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
     {
         if (record.Fields.Count == 0)
         {
-            _from.ReadNull();
+            _decoder.ReadNull();
         }
 
         var fields = new object?[record.Fields.Count];
@@ -122,7 +122,7 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
     private List<object?> ReadList(AvroType item, DataType type)
     {
         var list = new List<object?>();
-        for (var count = _from.ReadBlock(); count > 0; count = _from.ReadBlock())
+        for (var count = _decoder.ReadBlock(); count > 0; count = _decoder.ReadBlock())
         {
             for (; count > 0; count--)
             {
@@ -138,14 +138,14 @@ internal ref struct AvroValueReader(ReadOnlySpan<byte> data, ValueForm form)
     {
         var map = new Dictionary<object, object?>();
         var item = schema.Parts[0];
-        for (var count = _from.ReadBlock(); count > 0; count = _from.ReadBlock())
+        for (var count = _decoder.ReadBlock(); count > 0; count = _decoder.ReadBlock())
         {
             for (; count > 0; count--)
             {
                 object? key, value;
                 if (schema.Kind == AvroKind.Map)
                 {
-                    key = Encoding.UTF8.GetString(_from.ReadString());
+                    key = Encoding.UTF8.GetString(_decoder.ReadString());
                     value = Read(item, type.Item!);
                 }
                 else if (item.Fields[0].Name == AvroNames.Key)

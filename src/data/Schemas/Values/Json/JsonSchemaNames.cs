@@ -5,15 +5,15 @@ namespace Milena.Schemas;
 /// </summary>
 internal static class JsonSchemaNames
 {
-    private const string Space = "io.confluent.connect.json";
+    private const string Namespace = "io.confluent.connect.json";
 
     /// <summary>A struct with one field for each alternative, of which one has a value.</summary>
-    public const string OneOf = $"{Space}.OneOf";
+    public const string OneOf = $"{Namespace}.OneOf";
 
     /// <summary>
     /// The schema parameter that marks a string as an enum. Also the prefix of one parameter per value.
     /// </summary>
-    public const string Enum = $"{Space}.Enum";
+    public const string Enum = $"{Namespace}.Enum";
 
     public const string Type = "connect.type";
     public const string Version = "connect.version";

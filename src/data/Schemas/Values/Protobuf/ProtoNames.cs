@@ -3,21 +3,21 @@ namespace Milena.Schemas;
 /// <summary>The names that Confluent's converter writes into Protobuf schemas and Connect schemas.</summary>
 internal static class ProtoNames
 {
-    private const string Space = "io.confluent.connect.protobuf";
+    private const string Namespace = "io.confluent.connect.protobuf";
 
     /// <summary>
     /// The name prefix of a struct that stands for a oneof. It has one field per member, and one of them has a value.
     /// </summary>
-    public const string Union = $"{Space}.Union.";
+    public const string Union = $"{Namespace}.Union.";
 
     /// <summary>
     /// The schema parameter with the name of the enum that a string came from. Also the prefix of the parameters with
     /// its constants' numbers.
     /// </summary>
-    public const string Enum = $"{Space}.Enum";
+    public const string Enum = $"{Namespace}.Enum";
 
     /// <summary>A parameter with the number of a field.</summary>
-    public const string Tag = $"{Space}.Tag";
+    public const string Tag = $"{Namespace}.Tag";
 
     /// <summary>The name of an unnamed struct, to which a number is appended.</summary>
     public const string Default = "ConnectDefault";
