@@ -17,13 +17,13 @@ internal static class ConfigChecks
     /// <summary>
     /// Runs code that reads settings, and returns its <see cref="ConfigException"/> as a problem of one setting.
     /// </summary>
-    public static List<ConfigProblem> ProblemsOf(string setting, Action read) =>
-        ErrorOf(read) is { } error ? [new(setting, error)] : [];
+    public static List<ConfigProblem> CatchProblems(string setting, Action read) =>
+        CatchErrorMessage(read) is { } error ? [new(setting, error)] : [];
 
     /// <returns>
     /// The message of the <see cref="ConfigException"/> that the code throws; null if it throws none.
     /// </returns>
-    public static string? ErrorOf(Action read)
+    public static string? CatchErrorMessage(Action read)
     {
         try
         {

@@ -8,7 +8,7 @@ internal static class SqlServerErrors
     public const int InvalidObjectName = 208;
 
     /// <summary>The advice to show in invariant globalization mode, in which the driver refuses to connect.</summary>
-    public const string Needs =
+    public const string GlobalizationAdvice =
         "Install libicu, and start the program with the variable DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false.";
 
     /// <summary>

@@ -75,7 +75,7 @@ internal sealed class AvroContainer
     }
 
     /// <exception cref="DataException">The block is damaged or too long.</exception>
-    public ReadOnlyMemory<byte> Unpack(byte[] packed)
+    public ReadOnlyMemory<byte> Decompress(byte[] packed)
     {
         try
         {
@@ -84,7 +84,7 @@ internal sealed class AvroContainer
                 "deflate" => ReadAll(new DeflateStream(new MemoryStream(packed), CompressionMode.Decompress)),
                 "zstandard" => ReadAll(new DecompressionStream(new MemoryStream(packed))),
                 "bzip2" => ReadAll(new BZip2InputStream(new MemoryStream(packed))),
-                "snappy" => UnpackSnappy(packed),
+                "snappy" => DecompressSnappy(packed),
                 _ => packed,
             };
         }
@@ -98,7 +98,7 @@ internal sealed class AvroContainer
     }
 
     /// <summary>The compressed bytes are followed by the CRC-32 of the uncompressed ones.</summary>
-    private static byte[] UnpackSnappy(ReadOnlySpan<byte> packed)
+    private static byte[] DecompressSnappy(ReadOnlySpan<byte> packed)
     {
         var compressed = packed[..Math.Max(0, packed.Length - sizeof(uint))];
         if ((uint)Snappy.GetUncompressedLength(compressed) > MaxBlockLength)

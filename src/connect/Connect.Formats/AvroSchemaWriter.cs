@@ -29,7 +29,7 @@ internal abstract class AvroSchemaWriter
     protected static bool IsAvroMap(Schema schema) =>
         schema.KeySchema is { Type: SchemaType.String, IsOptional: false };
 
-    protected static string PrimitiveOf(SchemaType type) => type switch
+    protected static string GetPrimitiveTypeName(SchemaType type) => type switch
     {
         SchemaType.Int8 or SchemaType.Int16 or SchemaType.Int32 => "int",
         SchemaType.Int64 => "long",
@@ -125,7 +125,7 @@ internal abstract class AvroSchemaWriter
                 json.WriteEndObject();
                 break;
             default:
-                json.WriteString("type", PrimitiveOf(schema.Type));
+                json.WriteString("type", GetPrimitiveTypeName(schema.Type));
                 break;
         }
     }
@@ -178,7 +178,7 @@ internal abstract class AvroSchemaWriter
     protected string NextMapEntryName() => FormatNumberedName(AvroNames.MapEntry, ++MapEntryCount);
 
     private static string FormatNumberedName(string name, int number) =>
-        number > 1 ? $"{AvroNames.Space}.{name}{number}" : $"{AvroNames.Space}.{name}";
+        number > 1 ? $"{AvroNames.Namespace}.{name}{number}" : $"{AvroNames.Namespace}.{name}";
 
     /// <returns>False if the same type has been declared with this name.</returns>
     private bool TryDeclare(string name, Schema schema)

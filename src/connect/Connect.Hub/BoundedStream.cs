@@ -3,7 +3,7 @@ namespace Milena.Connect.Hub;
 /// <summary>Writes to another stream, up to a limit, because a small package may unpack to any size.</summary>
 internal sealed class BoundedStream(Stream inner, long maxBytes, string packageName) : Stream
 {
-    public const long MaxPackage = 1L << 30;
+    public const long MaxPackageBytes = 1L << 30;
 
     private long _writtenBytes;
 

@@ -42,10 +42,10 @@ public static class PackageBundle
             await using var source = new FileStream(
                 download, FileMode.Open, FileAccess.Read, FileShare.None, bufferSize: 4096, FileOptions.DeleteOnClose);
             size += source.Length;
-            if (size > BoundedStream.MaxPackage)
+            if (size > BoundedStream.MaxPackageBytes)
             {
                 throw new HubException(
-                    $"{packages[0].Identity} is refused: its packages have more than {BoundedStream.MaxPackage >> 20} MiB.");
+                    $"{packages[0].Identity} is refused: its packages have more than {BoundedStream.MaxPackageBytes >> 20} MiB.");
             }
 
             var entry = zip.CreateEntry(

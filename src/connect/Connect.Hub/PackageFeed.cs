@@ -61,7 +61,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
             Timeout.InfiniteTimeSpan, cancellation, async (packages, cancellationToken) =>
             {
                 await using var stream =
-                    new BoundedStream(File.Create(file), BoundedStream.MaxPackage, package.ToString());
+                    new BoundedStream(File.Create(file), BoundedStream.MaxPackageBytes, package.ToString());
                 if (!await packages.CopyNupkgToStreamAsync(
                     package.Id, package.Version, stream, _cache, NullLogger.Instance, cancellationToken))
                 {
@@ -114,7 +114,7 @@ internal sealed class PackageFeed(PackageSource source) : IDisposable
     {
         var version = metadata.Identity.Version.ToNormalizedString();
         var package = PluginPackage.Of(metadata.Identity.Id, version, metadata.Description, metadata.Tags);
-        return package?.With(metadata.Authors, metadata.LicenseMetadata?.License, metadata.ProjectUrl?.OriginalString);
+        return package?.WithPublisherDetails(metadata.Authors, metadata.LicenseMetadata?.License, metadata.ProjectUrl?.OriginalString);
     }
 
     /// <returns>SHA-512; null where the feed has none.</returns>

@@ -23,7 +23,7 @@ internal sealed class PackageGraph(
     private const int MaxPackages = 500;
 
     /// <summary>Limits how often the dependency walk restarts. Each restart raises at least one version.</summary>
-    private const int MaxRounds = 1000;
+    private const int MaxWalks = 1000;
 
     private static readonly NuGetFramework Framework = NuGetFramework.Parse($"net{Environment.Version.ToString(2)}");
 
@@ -43,7 +43,7 @@ internal sealed class PackageGraph(
     {
         var root = await FindRootAsync(id, version, cancellation);
         var chosenVersions = new Dictionary<string, NuGetVersion>(StringComparer.OrdinalIgnoreCase);
-        for (var walk = 0; walk < MaxRounds; walk++)
+        for (var walk = 0; walk < MaxWalks; walk++)
         {
             if (await WalkDependenciesAsync(root, chosenVersions, cancellation) is { } packages)
             {

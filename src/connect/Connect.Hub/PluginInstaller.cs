@@ -217,7 +217,7 @@ public sealed class PluginInstaller(string root)
             filesToInstall.Add(KeyValuePair.Create(manifestName, files.First(IsManifest)));
         }
 
-        var remainingBytes = BoundedStream.MaxPackage;
+        var remainingBytes = BoundedStream.MaxPackageBytes;
         foreach (var (name, path) in filesToInstall)
         {
             // If two packages have a file of the same name, the package nearer to the plug-in wins.
@@ -258,7 +258,7 @@ public sealed class PluginInstaller(string root)
         var package =
             PluginPackage.Of(id, version, manifest.GetDescription(), $"{PluginPackage.Tag} {manifest.GetTags()}")!;
         return new InstalledPlugin(
-            package.With(manifest.GetAuthors(), manifest.GetLicenseMetadata()?.License, manifest.GetProjectUrl()),
+            package.WithPublisherDetails(manifest.GetAuthors(), manifest.GetLicenseMetadata()?.License, manifest.GetProjectUrl()),
             folder);
     }
 }

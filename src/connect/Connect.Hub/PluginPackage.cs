@@ -50,7 +50,7 @@ public sealed record PluginPackage(
     }
 
     /// <summary>Returns a copy with the publisher's details. Empty strings become null.</summary>
-    internal PluginPackage With(string? authors, string? license, string? projectUrl) =>
+    internal PluginPackage WithPublisherDetails(string? authors, string? license, string? projectUrl) =>
         this with
         {
             Authors = NormalizeOptionalText(authors),

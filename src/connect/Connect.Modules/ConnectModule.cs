@@ -12,9 +12,9 @@ namespace Milena.Connect.Modules;
 /// </param>
 public sealed class ConnectModule(params string[] connectors) : NodeModule
 {
-    private const string PluginPath = "milena.connect.plugin-path";
+    private const string PluginPathKey = "milena.connect.plugin-path";
 
-    private static readonly SettingSection Worker = new("connect");
+    private static readonly SettingSection WorkerSection = new("connect");
 
     public static ServicePort Port { get; } = new("connect", "connectors", 8083, "connectors are managed over HTTP")
     {
@@ -24,11 +24,11 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
     public override IReadOnlyList<ServicePort> Ports => [Port];
 
     public override IReadOnlyList<string> Keys =>
-        [PluginPath, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, .. HubSettings.Keys];
+        [PluginPathKey, AllowedFolders.FoldersKey, AllowedFolders.StrictKey, .. HubSettings.Keys];
 
-    public override IEnumerable<(string Alias, string Key)> Aliases => [("plugin.path", PluginPath)];
+    public override IEnumerable<(string Alias, string Key)> Aliases => [("plugin.path", PluginPathKey)];
 
-    public override IReadOnlyList<SettingSection> Sections => [Worker];
+    public override IReadOnlyList<SettingSection> Sections => [WorkerSection];
 
     public override IReadOnlyList<string> Meters => [ConnectMetrics.Name];
 
@@ -40,9 +40,9 @@ public sealed class ConnectModule(params string[] connectors) : NodeModule
 
     public override object ReadSettings(GivenSettings given)
     {
-        given.CheckKeys(Worker, key => ConnectOptions.CheckKey($"{Worker.Name}.", key));
-        var folders = SettingValues.Paths(given.Own.GetValueOrDefault(PluginPath, ""));
-        var workerSettings = given.Section(Worker)
+        given.CheckKeys(WorkerSection, key => ConnectOptions.CheckKey($"{WorkerSection.Name}.", key));
+        var folders = SettingValues.Paths(given.Own.GetValueOrDefault(PluginPathKey, ""));
+        var workerSettings = given.Section(WorkerSection)
             .ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
         if (folders.Count == 0)
         {

@@ -16,7 +16,7 @@ internal static class LogicalValues
             value,
         (LogicalTypes.Date, DateOnly date) => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         (LogicalTypes.Time, TimeOnly time) => (int)(time.Ticks / TimeSpan.TicksPerMillisecond),
-        (LogicalTypes.Timestamp, DateTime moment) => MillisecondsOf(moment),
+        (LogicalTypes.Timestamp, DateTime moment) => ToUnixMilliseconds(moment),
         (LogicalTypes.Decimal or LogicalTypes.Date or LogicalTypes.Time or LogicalTypes.Timestamp, _) =>
             throw CreateTypeError(schema, value),
         _ => value,
@@ -54,7 +54,7 @@ internal static class LogicalValues
     /// Returns the milliseconds since 1970. It uses integer arithmetic because a double loses precision near the year
     /// 9999, which many tables use as the end date of rows that are still valid.
     /// </summary>
-    public static long MillisecondsOf(DateTime moment) =>
+    public static long ToUnixMilliseconds(DateTime moment) =>
         (moment.Ticks / TimeSpan.TicksPerMillisecond) - (DateTime.UnixEpoch.Ticks / TimeSpan.TicksPerMillisecond);
 
     private static DataException CreateTypeError(Schema schema, object value) =>

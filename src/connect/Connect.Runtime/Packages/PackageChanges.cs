@@ -49,7 +49,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
         List<SharedPackage> removed = [];
         await ChangeListAsync(packages =>
         {
-            removed = [.. packages.Where(package => package.Is(id, version))];
+            removed = [.. packages.Where(package => package.Matches(id, version))];
             if (removed.Count == 0)
             {
                 var name = $"{id} {version}".TrimEnd();
@@ -67,7 +67,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
     /// <returns>The list without that package version.</returns>
     private static List<SharedPackage> RequireCapacity(IReadOnlyList<SharedPackage> packages, string id, string version)
     {
-        var otherPackages = packages.Where(package => !package.Is(id, version)).ToList();
+        var otherPackages = packages.Where(package => !package.Matches(id, version)).ToList();
         if (otherPackages.Count >= MaxPackages)
         {
             throw new RejectedException(
@@ -115,7 +115,7 @@ internal sealed partial class PackageChanges(SharedPackages shared, ILogger logg
             {
                 var log = await WaitForLogAsync(cancellation);
                 var offset = await log.CatchUpAsync(pastOpenTransactions: true, cancellation);
-                var before = shared.ListOf(log);
+                var before = shared.GetEffectiveList(log);
                 var after = new PackageList(offset, before.Offset, change(before.Packages));
                 if (await log.TryWriteAsync(after, cancellation))
                 {

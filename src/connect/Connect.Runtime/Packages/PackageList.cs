@@ -34,7 +34,7 @@ internal sealed record SharedPackage(
     public string FolderName => $"{Id}.{Version}-{Upload.Sha256[..12]}";
 
     /// <param name="version">Null for any.</param>
-    public bool Is(string id, string? version) =>
+    public bool Matches(string id, string? version) =>
         Id.Equals(id, StringComparison.OrdinalIgnoreCase)
         && (version is null || Version.Equals(version, StringComparison.OrdinalIgnoreCase));
 }

@@ -47,7 +47,7 @@ internal sealed partial class SharedPackages(
     public CancellationToken Stopping => _stopping.Token;
 
     /// <summary>The effective package list: the topic's list if there is one, otherwise the local copy.</summary>
-    public PackageList List => ListOf(_log);
+    public PackageList List => GetEffectiveList(_log);
 
     /// <summary>Why this node's packages may differ from other nodes'; null if no problem is known.</summary>
     public string? Problem
@@ -69,7 +69,7 @@ internal sealed partial class SharedPackages(
         }
     }
 
-    public PackageList ListOf(PackageLog? log) =>
+    public PackageList GetEffectiveList(PackageLog? log) =>
         log?.List ?? PackageList.None with { Packages = _localPackages ?? [] };
 
     public void Start() =>
@@ -100,7 +100,7 @@ internal sealed partial class SharedPackages(
             var hadForeignList = false;
             while (true)
             {
-                var list = ListOf(log);
+                var list = GetEffectiveList(log);
                 var isNew = list.Offset != appliedList?.Offset;
                 var isRetryDue = !isInSync && TimeProvider.System.GetElapsedTime(triedAt) >= pause;
                 if (isNew || isRetryDue)

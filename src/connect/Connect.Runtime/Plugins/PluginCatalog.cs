@@ -79,7 +79,7 @@ public sealed partial class PluginCatalog
     }
 
     /// <summary>Like <see cref="Create"/>, with an error that names the setting.</summary>
-    internal T CreateFor<T>(string setting, PluginKind kind, string name, string? version)
+    internal T CreateForSetting<T>(string setting, PluginKind kind, string name, string? version)
         where T : class
     {
         if (Find(kind, name, version) is not { } plugin)
@@ -105,7 +105,7 @@ public sealed partial class PluginCatalog
             .Where(plugin => plugin.Names.Contains(name.Trim()))
             .Select(plugin => plugin.Version)
             .Distinct()
-            .OrderBy(PluginVersions.Of)
+            .OrderBy(PluginVersions.ParseForComparison)
             .ToList();
         if (otherVersions.Count > 0)
         {
@@ -225,7 +225,7 @@ public sealed partial class PluginCatalog
         {
             try
             {
-                foreach (var folder in PluginFolder.Below(path))
+                foreach (var folder in PluginFolder.FindFolders(path))
                 {
                     fingerprints[folder] = PluginFolder.ComputeFingerprint(folder);
                 }

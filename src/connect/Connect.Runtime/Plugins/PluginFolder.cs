@@ -17,7 +17,7 @@ public sealed record PluginFolder(string Path, IReadOnlyList<Plugin> Plugins, st
     /// The plug-in folders for one entry of <c>plugin.path</c>: the entry itself if it holds assemblies, otherwise its
     /// subfolders. Subfolders whose names start with a dot are skipped.
     /// </summary>
-    public static IEnumerable<string> Below(string path)
+    public static IEnumerable<string> FindFolders(string path)
     {
         if (!Directory.Exists(path))
         {

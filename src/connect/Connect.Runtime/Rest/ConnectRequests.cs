@@ -46,7 +46,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> wait
         {
             var openWorker = await waitForWorker(cancellation);
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            if (mayBeStale && openWorker.FindUnconfirmed() is not null)
+            if (mayBeStale && openWorker.FindUnconfirmedReason() is not null)
             {
                 timeout.CancelAfter(UnconfirmedTimeout);
             }
@@ -182,7 +182,7 @@ internal sealed class ConnectRequests(Func<CancellationToken, Task<Worker>> wait
         return Task.CompletedTask;
     }
 
-    public static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    public static void WriteStringArray(Utf8JsonWriter json, string name, IEnumerable<string> texts)
     {
         json.WriteStartArray(name);
         foreach (var text in texts)

@@ -17,7 +17,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
     public async Task ShowWorkerAsync(HttpContext context)
     {
         var worker = await requests.GetWorkerAsync(context);
-        var cluster = await worker.Parts.Client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted);
+        var cluster = await worker.Dependencies.Client.Admin.DescribeClusterAsync(cancellation: context.RequestAborted);
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
@@ -124,7 +124,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         var (worker, connector) = await requests.GetConnectorAsync(context);
         await ConnectRequests.RespondAsync(
             context,
-            json => ConnectRequests.WriteSettings(json, new RedactedSettings(context, worker).Of(connector.Settings)));
+            json => ConnectRequests.WriteSettings(json, new RedactedSettings(context, worker).Redact(connector.Settings)));
     }
 
     public async Task PutConfigAsync(HttpContext context)
@@ -171,7 +171,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
                 WriteTaskId(json, connector.Name, index);
                 json.WritePropertyName("config");
                 ConnectRequests.WriteSettings(
-                    json, redactedSettings.Of(connector.Settings, BuildTaskSettings(worker, connector, index)));
+                    json, redactedSettings.Redact(connector.Settings, BuildTaskSettings(worker, connector, index)));
                 json.WriteEndObject();
             }
 
@@ -223,7 +223,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         if (connector.Settings.GetValueOrDefault(ConnectorSettings.Class) is { } name
             && worker.Plugins.FindConnector(name) is { } plugin)
         {
-            settings.TryAdd("task.class", JavaNames.TaskOf(plugin, name));
+            settings.TryAdd("task.class", JavaNames.GetTaskClassName(plugin, name));
             string[] topics = plugin.Kind == PluginKind.Sink
                 ? [RunnerSettings.Topics, RunnerSettings.TopicPattern]
                 : [];
@@ -246,7 +246,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
         json.WriteStartObject();
         json.WriteString("name", connector.Name);
         json.WritePropertyName("config");
-        ConnectRequests.WriteSettings(json, redactedSettings.Of(connector.Settings));
+        ConnectRequests.WriteSettings(json, redactedSettings.Redact(connector.Settings));
         json.WriteStartArray("tasks");
         for (var index = 0; index < connector.ListedTaskCount; index++)
         {
@@ -314,7 +314,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             }
 
             var settings = change(old).ToDictionary();
-            RedactedSettings.Restore(settings, old, worker.Parts);
+            RedactedSettings.Restore(settings, old, worker.Dependencies);
             if (settings.TryGetValue(ConnectorSettings.Name, out var nameInSettings) && nameInSettings?.Trim() != name)
             {
                 throw ConnectRequests.BadRequest(
@@ -325,7 +325,7 @@ internal sealed class ConnectorEndpoints(ConnectRequests requests)
             // Validate outside the lock: a connector may call a server that does not respond, and changes to other
             // connectors must not wait for that.
             IReadOnlyList<ConfigProblem> warnings = [];
-            if (!MirroredConnectors.ChangesOnlyMark(old, settings))
+            if (!MirroredConnectors.ChangesOnlyToken(old, settings))
             {
                 warnings = await Validation.ThrowIfInvalidAsync(worker, name, settings, cancellation);
             }

@@ -65,7 +65,7 @@ internal static class MirroredConnectors
     /// <exception cref="RejectedException">
     /// The change would give one of this cluster's connectors to a mirror.
     /// </exception>
-    public static bool ChangesOnlyMark(ConnectorConfig? old, IReadOnlyDictionary<string, string?> settings)
+    public static bool ChangesOnlyToken(ConnectorConfig? old, IReadOnlyDictionary<string, string?> settings)
     {
         if (old is null)
         {

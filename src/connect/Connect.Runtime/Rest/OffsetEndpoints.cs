@@ -94,7 +94,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             var committed = await ListCommittedOffsetsAsync(worker, connector, context.RequestAborted);
             if (committed.Count > 0)
             {
-                await worker.Parts.Client.Admin.DeleteGroupAsync(SinkGroup.Of(connector), context.RequestAborted);
+                await worker.Dependencies.Client.Admin.DeleteGroupAsync(SinkGroup.Of(connector), context.RequestAborted);
             }
         }
         else
@@ -129,7 +129,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
 
     private static async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> ListCommittedOffsetsAsync(
         Worker worker, ConnectorConfig connector, CancellationToken cancellation) =>
-        await worker.Parts.Client.Admin.ListGroupOffsetsAsync(SinkGroup.Of(connector), cancellation);
+        await worker.Dependencies.Client.Admin.ListGroupOffsetsAsync(SinkGroup.Of(connector), cancellation);
 
     private static IReadOnlyDictionary<string, object?> ToPartitionMap(TopicPartition partition) =>
         new Dictionary<string, object?> { [Topic] = partition.Topic, [Partition] = partition.Partition };
@@ -238,7 +238,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
     private static async Task<IReadOnlyList<SourceOffset>> ListSourceOffsetsAsync(
         Worker worker, ConnectorConfig connector, CancellationToken cancellation)
     {
-        await using var offsets = new ConnectorOffsets(worker.Parts, worker.Parts.Resolve(connector.Settings));
+        await using var offsets = new ConnectorOffsets(worker.Dependencies, worker.Dependencies.Resolve(connector.Settings));
         return await offsets.ListAsync(connector.Name, cancellation);
     }
 
@@ -248,13 +248,13 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
         IReadOnlyList<KeyValuePair<IReadOnlyDictionary<string, object?>, IReadOnlyDictionary<string, object?>?>> changes,
         CancellationToken cancellation)
     {
-        if (ExactlyOnce.IsEnabled(worker.Parts.WorkerSettings))
+        if (ExactlyOnce.IsEnabled(worker.Dependencies.WorkerSettings))
         {
             // Fence first: a task that has not yet learned that it is stopped would commit its own offsets.
-            await worker.Parts.Fence!.FenceAsync(connector.Name, always: true, cancellation);
+            await worker.Dependencies.Fence!.FenceAsync(connector.Name, always: true, cancellation);
         }
 
-        await using var offsets = new ConnectorOffsets(worker.Parts, worker.Parts.Resolve(connector.Settings));
+        await using var offsets = new ConnectorOffsets(worker.Dependencies, worker.Dependencies.Resolve(connector.Settings));
         await offsets.WriteAsync(connector.Name, changes, cancellation);
     }
 
@@ -286,7 +286,7 @@ internal sealed class OffsetEndpoints(ConnectRequests requests)
             }
         }
 
-        var admin = worker.Parts.Client.Admin;
+        var admin = worker.Dependencies.Client.Admin;
         var group = SinkGroup.Of(connector);
         try
         {

@@ -51,12 +51,12 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
                     continue;
                 }
 
-                var isNewer = versions.Any() && versions.Max(PluginVersions.Of) < PluginVersions.Of(package.Version);
+                var isNewer = versions.Any() && versions.Max(PluginVersions.ParseForComparison) < PluginVersions.ParseForComparison(package.Version);
                 WritePackage(json, package, () => json.WriteBoolean("newer", isNewer));
             }
 
             json.WriteEndArray();
-            ConnectRequests.WriteTexts(
+            ConnectRequests.WriteStringArray(
                 json, "problems", listing.Problems.Append(worker.Packages?.Problem).OfType<string>());
             if (options.Hub is { } hub)
             {
@@ -95,7 +95,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         {
             json.WriteStartObject();
             json.WriteString("id", removed[0].Id);
-            ConnectRequests.WriteTexts(json, "removed", removed.Select(package => package.Version));
+            ConnectRequests.WriteStringArray(json, "removed", removed.Select(package => package.Version));
             json.WriteEndObject();
         });
     }
@@ -103,7 +103,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
     /// <summary>
     /// Whether a connector with these settings cannot start without the plug-ins that are being removed.
     /// </summary>
-    internal static bool Needs(IReadOnlyDictionary<string, string?> settings, List<Plugin> removedPlugins, List<Plugin> remainingPlugins)
+    internal static bool DependsOnRemovedPlugins(IReadOnlyDictionary<string, string?> settings, List<Plugin> removedPlugins, List<Plugin> remainingPlugins)
     {
         foreach (var (setting, value) in settings)
         {
@@ -206,7 +206,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
             .ToList();
         var remainingPlugins = worker.Plugins.All.Except(removedPlugins).ToList();
         var dependentConnectors = worker.Store.Connectors.Values.Where(
-            connector => Needs(connector.Settings, removedPlugins, remainingPlugins))
+            connector => DependsOnRemovedPlugins(connector.Settings, removedPlugins, remainingPlugins))
             .Select(connector => connector.Name).ToList();
         if (dependentConnectors.Count > 0)
         {
@@ -280,7 +280,7 @@ internal sealed class PackageEndpoints(ConnectRequests requests, ConnectOptions 
         json.WriteString("id", package.Id);
         json.WriteString("version", package.Version);
         json.WriteString("description", package.Description);
-        ConnectRequests.WriteTexts(json, "types", package.Kinds);
+        ConnectRequests.WriteStringArray(json, "types", package.Kinds);
         var state = package.State switch
         {
             PackageState.BuiltIn => "BUILT_IN",

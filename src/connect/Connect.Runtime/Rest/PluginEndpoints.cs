@@ -21,7 +21,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
                 .Where(plugin => !connectorsOnly || IsConnector(plugin))
                 .OrderBy(plugin => plugin.Kind)
                 .ThenBy(plugin => plugin.ClassName, StringComparer.Ordinal)
-                .ThenBy(plugin => PluginVersions.Of(plugin.Version));
+                .ThenBy(plugin => PluginVersions.ParseForComparison(plugin.Version));
             foreach (var plugin in plugins)
             {
                 json.WriteStartObject();
@@ -80,13 +80,13 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         }
 
         settings.TryAdd(ConnectorSettings.Class, name);
-        var (results, warnings) = await Validation.CheckAsync(worker.Parts, settings, context.RequestAborted);
+        var (results, warnings) = await Validation.CheckAsync(worker.Dependencies, settings, context.RequestAborted);
         await ConnectRequests.RespondAsync(context, json =>
         {
             json.WriteStartObject();
             json.WriteString("name", settings[ConnectorSettings.Class]);
             json.WriteNumber("error_count", results.Sum(result => result.Errors.Count));
-            ConnectRequests.WriteTexts(
+            ConnectRequests.WriteStringArray(
                 json, "groups", results.Select(result => result.Key.Group).OfType<string>().Distinct());
             json.WriteStartArray("configs");
             var countsByGroup = new Dictionary<string, int>();
@@ -116,7 +116,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
             {
                 if (plugins.Find(kind, name, version) is { } plugin)
                 {
-                    return (plugin, Validation.ConfigOf(plugin));
+                    return (plugin, Validation.GetConfigDefinition(plugin));
                 }
             }
 
@@ -134,10 +134,10 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         json.WriteStartObject("value");
         json.WriteString("name", result.Key.Name);
         var isPassword = result.Key.Type == ConfigType.Password && result.Value is not null;
-        var displayValue = isPassword ? Password.Hidden : Redactor.Shown(result.Key.Name, result.Value);
+        var displayValue = isPassword ? Password.Hidden : Redactor.GetDisplayValue(result.Key.Name, result.Value);
         json.WriteString("value", displayValue);
-        ConnectRequests.WriteTexts(json, "recommended_values", result.Recommended);
-        ConnectRequests.WriteTexts(json, "errors", result.Errors);
+        ConnectRequests.WriteStringArray(json, "recommended_values", result.Recommended);
+        ConnectRequests.WriteStringArray(json, "errors", result.Errors);
         json.WriteBoolean("visible", result.IsVisible);
         json.WriteEndObject();
     }
@@ -155,7 +155,7 @@ internal sealed class PluginEndpoints(ConnectRequests requests)
         json.WriteString("group", key.Group);
         json.WriteString("width", key.Width.ToString().ToUpperInvariant());
         json.WriteString("display_name", key.DisplayName ?? key.Name);
-        ConnectRequests.WriteTexts(json, "dependents", key.Dependents);
+        ConnectRequests.WriteStringArray(json, "dependents", key.Dependents);
         var orderInGroup = -1;
         if (key.Group is not null)
         {

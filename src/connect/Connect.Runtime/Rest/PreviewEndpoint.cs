@@ -32,7 +32,7 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
         try
         {
             await using var preview =
-                new ConnectorPreview(JsonSerializer.Serialize(settings), worker.Parts, notes.Enqueue);
+                new ConnectorPreview(JsonSerializer.Serialize(settings), worker.Dependencies, notes.Enqueue);
             if (await preview.FindProblemsAsync(context.RequestAborted) is { Count: > 0 } problems)
             {
                 throw ConnectRequests.BadRequest(string.Join('\n', problems));
@@ -56,7 +56,7 @@ internal sealed class PreviewEndpoint(ConnectRequests requests, TimeSpan recordT
             json.WriteStartArray("records");
             records.ForEach(record => json.WriteRawValue(record.ToString()));
             json.WriteEndArray();
-            ConnectRequests.WriteTexts(json, "notes", notes.Distinct().TakeLast(MaxNotes));
+            ConnectRequests.WriteStringArray(json, "notes", notes.Distinct().TakeLast(MaxNotes));
             json.WriteEndObject();
         });
     }

@@ -46,7 +46,7 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
 
     /// <param name="connector">The connector's settings.</param>
     /// <param name="task">A task's settings. If given, they are returned instead of the connector's.</param>
-    public IReadOnlyDictionary<string, string?> Of(
+    public IReadOnlyDictionary<string, string?> Redact(
         IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?>? task = null)
     {
         var settings = task ?? connector;
@@ -55,7 +55,7 @@ internal sealed class RedactedSettings(HttpContext context, Worker worker)
             return settings;
         }
 
-        var secrets = new ConnectorSecrets(connector, worker.Parts);
+        var secrets = new ConnectorSecrets(connector, worker.Dependencies);
         var secretValues = connector.Where(setting => secrets.IsSecret(setting.Key, setting.Value))
             .Select(setting => setting.Value)
             .ToHashSet();

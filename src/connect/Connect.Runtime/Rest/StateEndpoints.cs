@@ -55,9 +55,9 @@ internal sealed class StateEndpoints(ConnectRequests requests)
                 $"{connector.Name} is no source: only the tasks of sources write in transactions that can be fenced.");
         }
 
-        if (ExactlyOnce.IsEnabled(worker.Parts.WorkerSettings))
+        if (ExactlyOnce.IsEnabled(worker.Dependencies.WorkerSettings))
         {
-            await worker.Parts.Fence!.FenceAsync(connector.Name, always: false, context.RequestAborted);
+            await worker.Dependencies.Fence!.FenceAsync(connector.Name, always: false, context.RequestAborted);
         }
 
         await ConnectRequests.RespondAsync(context, StatusCodes.Status204NoContent);
@@ -119,7 +119,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
         {
             json.WriteStartObject();
             json.WriteStartObject(connector);
-            ConnectRequests.WriteTexts(json, "topics", worker.Store.Statuses.ListTopics(connector));
+            ConnectRequests.WriteStringArray(json, "topics", worker.Store.Statuses.ListTopics(connector));
             json.WriteEndObject();
             json.WriteEndObject();
         });
@@ -181,7 +181,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
     {
         var isSink = ConnectRequests.GetConnectorType(worker, connector.Settings) == "sink";
         var consumerGroup = isSink ? SinkGroup.Of(connector) : null;
-        return worker.FindUnconfirmed(consumerGroup);
+        return worker.FindUnconfirmedReason(consumerGroup);
     }
 
     private static void WriteStatus(
@@ -208,7 +208,7 @@ internal sealed class StateEndpoints(ConnectRequests requests)
 
         if (rate is { } perSecond)
         {
-            json.WriteNumber(TaskRate.Member, perSecond);
+            json.WriteNumber(TaskRate.JsonPropertyName, perSecond);
         }
 
         if (unconfirmed is not null && status?.State == PluginStatus.Running)

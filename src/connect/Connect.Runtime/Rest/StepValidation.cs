@@ -19,7 +19,7 @@ internal static class StepValidation
     ];
 
     /// <summary>The settings of all steps under their full names. Forms show each step in a group of its own.</summary>
-    public static IEnumerable<ConfigResult> Of(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins) =>
+    public static IEnumerable<ConfigResult> Validate(IReadOnlyDictionary<string, string?> settings, PluginCatalog plugins) =>
         ValidateSteps(PluginKind.Transformation, ConnectorSettings.Transforms, "Transforms", settings, plugins)
             .Concat(ValidateSteps(PluginKind.Predicate, ConnectorSettings.Predicates, "Predicates", settings, plugins));
 
@@ -51,13 +51,13 @@ internal static class StepValidation
         Plugin? plugin = null;
         if (stepSettings.GetValueOrDefault(TransformChain.Type) is { } className)
         {
-            plugin = plugins.Find(kind, className, stepSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+            plugin = plugins.Find(kind, className, stepSettings.GetValueOrDefault(ConnectorSettings.PluginVersionSuffix));
         }
 
         List<ConfigKey> keys = [.. DefineClassSettings(kind, alias)];
         if (plugin is not null)
         {
-            keys.AddRange(Validation.ConfigOf(plugin));
+            keys.AddRange(Validation.GetConfigDefinition(plugin));
         }
 
         if (isTransform)
@@ -146,7 +146,7 @@ internal static class StepValidation
             IsRequired = true, Importance = ConfigImportance.High, Width = ConfigWidth.Long,
             DisplayName = $"{(kind == PluginKind.Predicate ? "Predicate" : "Transform")} type for {alias}",
         },
-        new(ConnectorSettings.VersionOfPlugin, ConfigType.String, "The version of that class, where there are several. Without it, the newest.")
+        new(ConnectorSettings.PluginVersionSuffix, ConfigType.String, "The version of that class, where there are several. Without it, the newest.")
         {
             Importance = ConfigImportance.Low, Width = ConfigWidth.Long, DisplayName = $"{kind} version for {alias}",
         },

@@ -30,7 +30,7 @@ internal static class Validation
                 $"The connector's name has the control character U+{(int)name.First(char.IsControl):X4}. Remove it.");
         }
 
-        var (results, warnings) = await CheckAsync(worker.Parts, settings, cancellation);
+        var (results, warnings) = await CheckAsync(worker.Dependencies, settings, cancellation);
         var errors = results.SelectMany(result => result.Errors).Distinct().ToList();
         if (errors.Count > 0)
         {
@@ -124,7 +124,7 @@ internal static class Validation
         [
             .. ConnectorSettings.Common.Validate(settings).Select(result => WithChoices(result, plugin, dependencies)),
             .. RunnerSettings.Of(plugin.Kind).Validate(settings),
-            .. StepValidation.Of(settings, dependencies.Plugins),
+            .. StepValidation.Validate(settings, dependencies.Plugins),
             .. connector.Config.Validate(settings),
         ];
         var validatedNames = results.ConvertAll(result => result.Key.Name);
@@ -234,9 +234,9 @@ internal static class Validation
 
             try
             {
-                var version = settings.GetValueOrDefault($"{name}.{ConnectorSettings.VersionOfPlugin}");
+                var version = settings.GetValueOrDefault($"{name}.{ConnectorSettings.PluginVersionSuffix}");
                 var plugin = plugins.Find(kind, className, version);
-                return plugin is null ? [] : ValidateUnder($"{name}.", ConfigOf(plugin), settings);
+                return plugin is null ? [] : ValidateUnder($"{name}.", GetConfigDefinition(plugin), settings);
             }
             catch (ConfigException)
             {
@@ -267,7 +267,7 @@ internal static class Validation
         return prefixedDefinition.Validate(settings);
     }
 
-    public static ConfigDefinition ConfigOf(Plugin plugin) => plugin.Create<object>() switch
+    public static ConfigDefinition GetConfigDefinition(Plugin plugin) => plugin.Create<object>() switch
     {
         Connector connector => connector.Config,
         Converter converter => converter.Config,

@@ -53,7 +53,7 @@ internal sealed class CallRetries(TaskRunner task, ErrorPolicy errors, TimeProvi
 
         _failures++;
         task.SetFailure(FailureTracker.Calls, failure.Message);
-        Pause = errors.PauseAfter(_failures, failure);
-        return !errors.HasTriedLongEnough(time.GetElapsedTime(_failingSince));
+        Pause = errors.GetRetryDelay(_failures, failure);
+        return !errors.IsRetryTimeoutExceeded(time.GetElapsedTime(_failingSince));
     }
 }

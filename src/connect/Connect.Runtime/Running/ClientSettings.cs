@@ -13,8 +13,8 @@ internal static class ClientSettings
     public const string ProducerPrefix = "producer.override.";
     public const string ConsumerPrefix = "consumer.override.";
     public const string AdminPrefix = "admin.override.";
-    public const string WorkersProducer = "producer.";
-    public const string WorkersConsumer = "consumer.";
+    public const string WorkerProducerPrefix = "producer.";
+    public const string WorkerConsumerPrefix = "consumer.";
 
     /// <summary>
     /// Shorter than Kafka's 45 s, because the partitions of a killed task wait this long for another task.
@@ -29,18 +29,18 @@ internal static class ClientSettings
         ["bootstrap.servers", "sasl.jaas.config", "ssl.keystore.location", "ssl.keystore.key"];
 
     /// <summary>The keys that have an effect on a producer, without a prefix.</summary>
-    public static IEnumerable<string> ProducerKeys => OfProducer.Keys.Concat(OfClient.Keys);
+    public static IEnumerable<string> ProducerKeys => ProducerSetters.Keys.Concat(ClientSetters.Keys);
 
     /// <summary>The keys that have an effect on a consumer, without a prefix.</summary>
-    public static IEnumerable<string> ConsumerKeys => OfConsumer.Keys.Concat(OfClient.Keys);
+    public static IEnumerable<string> ConsumerKeys => ConsumerSetters.Keys.Concat(ClientSetters.Keys);
 
     /// <param name="worker">Applies where the connector has no override.</param>
     /// <exception cref="ConfigException">A value is wrong.</exception>
     public static ProducerOptions ReadProducerOptions(
         IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
-        var workerOptions = ApplySettings(worker, WorkersProducer, OfProducer, new ProducerOptions());
-        return ApplySettings(connector, ProducerPrefix, OfProducer, workerOptions);
+        var workerOptions = ApplySettings(worker, WorkerProducerPrefix, ProducerSetters, new ProducerOptions());
+        return ApplySettings(connector, ProducerPrefix, ProducerSetters, workerOptions);
     }
 
     /// <inheritdoc cref="ReadProducerOptions"/>
@@ -48,8 +48,8 @@ internal static class ClientSettings
         IReadOnlyDictionary<string, string?> connector, IReadOnlyDictionary<string, string?> worker)
     {
         var defaults = new ConsumerOptions { AutoCommitInterval = TimeSpan.Zero, SessionTimeout = SessionTimeout };
-        var workerOptions = ApplySettings(worker, WorkersConsumer, OfConsumer, defaults);
-        return ApplySettings(connector, ConsumerPrefix, OfConsumer, workerOptions);
+        var workerOptions = ApplySettings(worker, WorkerConsumerPrefix, ConsumerSetters, defaults);
+        return ApplySettings(connector, ConsumerPrefix, ConsumerSetters, workerOptions);
     }
 
     /// <summary>The options of the client under a task's producer or consumer.</summary>
@@ -71,9 +71,9 @@ internal static class ClientSettings
             }
         }
 
-        var workerPrefix = prefix == ProducerPrefix ? WorkersProducer : WorkersConsumer;
-        var workerOptions = ApplySettings(worker, workerPrefix, OfClient, defaults);
-        return ApplySettings(connector, prefix, OfClient, workerOptions);
+        var workerPrefix = prefix == ProducerPrefix ? WorkerProducerPrefix : WorkerConsumerPrefix;
+        var workerOptions = ApplySettings(worker, workerPrefix, ClientSetters, defaults);
+        return ApplySettings(connector, prefix, ClientSetters, workerOptions);
     }
 
     private static T ApplySettings<T>(

@@ -29,7 +29,7 @@ internal sealed partial class DropLog(JobId job, WorkerDependencies parts, ILogg
     /// <summary>Counts the offsets that a sink's consumer has passed over, because they were deleted.</summary>
     public void AddSkipped(TopicPartition partition, long offset, long nextOffset)
     {
-        if (DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
+        if (DropCause.ForSkippedOffsets(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
         {
             AddRead(nextOffset - offset);
             Add(cause, nextOffset - offset);

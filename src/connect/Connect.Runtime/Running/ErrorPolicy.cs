@@ -75,7 +75,7 @@ internal sealed partial class ErrorPolicy
 
     /// <summary>The time before a failed call is repeated.</summary>
     /// <param name="failures">The number of consecutive failures, 1 or more.</param>
-    public TimeSpan PauseAfter(int failures, RetriableException failure)
+    public TimeSpan GetRetryDelay(int failures, RetriableException failure)
     {
         var backoffTicks = (long)Math.Min(_maxPause.Ticks, MinBackoff.Ticks * Math.Pow(2, failures - 1));
         var requestedTicks = Math.Min(failure.RetryAfter.Ticks, MaxRetryAfter.Ticks);
@@ -85,7 +85,7 @@ internal sealed partial class ErrorPolicy
     /// <summary>
     /// Whether to stop retrying a failing call of a source or sink. Always false without <c>errors.retry.timeout</c>.
     /// </summary>
-    public bool HasTriedLongEnough(TimeSpan elapsed) => _retryTimeout > TimeSpan.Zero && elapsed >= _retryTimeout;
+    public bool IsRetryTimeoutExceeded(TimeSpan elapsed) => _retryTimeout > TimeSpan.Zero && elapsed >= _retryTimeout;
 
     /// <summary>
     /// Runs a record through its converters and transforms. Retriable errors are retried for
@@ -112,7 +112,7 @@ internal sealed partial class ErrorPolicy
             {
                 ConnectMetrics.CountRetry(_task.Setup);
                 _task.SetFailure(FailureTracker.Records, e.Message);
-                await Task.Delay(PauseAfter(attempt, e), _time, cancellation);
+                await Task.Delay(GetRetryDelay(attempt, e), _time, cancellation);
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {

@@ -25,9 +25,9 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     private readonly ExactlyOnce _settings;
     private readonly SourceTransactions? _boundaryRequests;
     private readonly string _offsetTopic;
-    private readonly Dictionary<string, SourceRecord> _offsets = [];
+    private readonly Dictionary<string, SourceRecord> _lastRecordByPartition = [];
     private List<SourceRecord> _uncommittedRecords = [];
-    private List<SourceRecord> _arrived = [];
+    private List<SourceRecord> _recordsToAcknowledge = [];
     private (IReadOnlyDictionary<string, object?> Partition, string Text)? _lastPartition;
     private Transaction? _transaction;
     private Task _offsetCopy = Task.CompletedTask;
@@ -38,7 +38,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         : base(setup, connector, options => ConfigureForTransactions(setup, options))
     {
         _settings = ExactlyOnce.Of(Settings, setup.Parts.WorkerSettings);
-        _offsetTopic = ConnectorOffsets.TopicOf(setup.Parts, Settings);
+        _offsetTopic = ConnectorOffsets.GetOffsetTopic(setup.Parts, Settings);
         _boundaryRequests = _settings.Boundary == TransactionBoundary.Connector ? new SourceTransactions() : null;
     }
 
@@ -67,10 +67,10 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
     protected override IReadOnlyList<SourceRecord> TakeArrived()
     {
-        var arrived = _arrived;
+        var arrived = _recordsToAcknowledge;
         if (arrived.Count > 0)
         {
-            _arrived = [];
+            _recordsToAcknowledge = [];
         }
 
         return arrived;
@@ -80,7 +80,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     private static ProducerOptions ConfigureForTransactions(TaskSetup setup, ProducerOptions options)
     {
         var exactlyOnce = ExactlyOnce.Of(setup.AllSettings, setup.Parts.WorkerSettings);
-        var offsetTopic = ConnectorOffsets.TopicOf(setup.Parts, setup.AllSettings);
+        var offsetTopic = ConnectorOffsets.GetOffsetTopic(setup.Parts, setup.AllSettings);
         var partitioner = options.Partitioner;
 
         // A transaction that must last for the interval must not time out earlier.
@@ -158,7 +158,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
 
             _uncommittedRecords = [];
             Memory.Shrink(Memory.Bytes);
-            _offsets.Clear();
+            _lastRecordByPartition.Clear();
         }
 
         await WaitWhilePausedAsync(stopping);
@@ -234,7 +234,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
             }
         }
 
-        _offsets[GetPartitionKey(record.SourcePartition)] = record;
+        _lastRecordByPartition[GetPartitionKey(record.SourcePartition)] = record;
         _uncommittedRecords.Add(record);
     }
 
@@ -263,7 +263,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
     private async Task CommitTransactionAsync()
     {
         var startedAt = Setup.Parts.Time.GetTimestamp();
-        if (_offsets.Count == 0)
+        if (_lastRecordByPartition.Count == 0)
         {
             _intervalStart = startedAt;
             return;
@@ -273,7 +273,7 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         {
             using var watch = WatchWrite();
             _transaction ??= await Producer.BeginTransactionAsync(Abandoned);
-            var offsets = _offsets.Values.Select(
+            var offsets = _lastRecordByPartition.Values.Select(
                 record => KeyValuePair.Create(
                     record.SourcePartition, (IReadOnlyDictionary<string, object?>?)record.SourceOffset)).ToList();
             var offsetRecords = await Offsets.RecordsOfAsync(Setup.Connector, offsets, Abandoned);
@@ -299,8 +299,8 @@ internal sealed class ExactlyOnceRunner : SourceRunner
         _intervalStart = Setup.Parts.Time.GetTimestamp();
         ReportCommit(Setup.Parts.Time.GetElapsedTime(startedAt));
         _transaction = null;
-        _offsets.Clear();
-        _arrived.AddRange(_uncommittedRecords);
+        _lastRecordByPartition.Clear();
+        _recordsToAcknowledge.AddRange(_uncommittedRecords);
         _uncommittedRecords = [];
         Memory.Shrink(Memory.Bytes);
     }

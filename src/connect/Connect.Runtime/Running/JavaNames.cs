@@ -21,7 +21,7 @@ internal static class JavaNames
     /// <c>FileStreamSinkTask</c>.
     /// </summary>
     /// <inheritdoc cref="Of(Plugin, string)"/>
-    public static string TaskOf(Plugin connector, string configuredName)
+    public static string GetTaskClassName(Plugin connector, string configuredName)
     {
         const string Suffix = "Connector";
         var name = Of(connector, configuredName);

@@ -6,8 +6,8 @@ namespace Milena.Connect.Runtime;
 /// <summary>The converters of one task: those that its connector names, or else the worker's.</summary>
 internal sealed class RecordConverters : IDisposable
 {
-    public const string Json = "org.apache.kafka.connect.json.JsonConverter";
-    public const string Simple = "org.apache.kafka.connect.storage.SimpleHeaderConverter";
+    public const string DefaultConverterClass = "org.apache.kafka.connect.json.JsonConverter";
+    public const string DefaultHeaderConverterClass = "org.apache.kafka.connect.storage.SimpleHeaderConverter";
 
     /// <exception cref="ConfigException">A converter is unknown, or a setting of it is wrong.</exception>
     /// <param name="schemas">
@@ -21,21 +21,21 @@ internal sealed class RecordConverters : IDisposable
     {
         (KeyClass, Key) = CreateConverter(ConnectorSettings.KeyConverter, isKey: true);
         (ValueClass, Value) = CreateConverter(ConnectorSettings.ValueConverter, isKey: false);
-        var (headerClass, settings) = Find(ConnectorSettings.HeaderConverter, Simple, connector, worker);
+        var (headerClass, settings) = Find(ConnectorSettings.HeaderConverter, DefaultHeaderConverterClass, connector, worker);
         HeaderClass = headerClass;
-        Header = plugins.CreateFor<HeaderConverter>(
+        Header = plugins.CreateForSetting<HeaderConverter>(
             ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter, HeaderClass,
-            settings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+            settings.GetValueOrDefault(ConnectorSettings.PluginVersionSuffix));
         Prefixed.Start($"{ConnectorSettings.HeaderConverter}.", Header.Config, settings, Header.Start);
 
         (string Class, Converter Converter) CreateConverter(string name, bool isKey)
         {
-            var (className, converterSettings) = Find(name, Json, connector, worker);
-            var converter = plugins.CreateFor<Converter>(
+            var (className, converterSettings) = Find(name, DefaultConverterClass, connector, worker);
+            var converter = plugins.CreateForSetting<Converter>(
                 name,
                 PluginKind.Converter,
                 className,
-                converterSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin));
+                converterSettings.GetValueOrDefault(ConnectorSettings.PluginVersionSuffix));
             if (converter is IUsesSchemaRegistry registryUser)
             {
                 registryUser.WorkersRegistry = schemas;

@@ -40,7 +40,7 @@ internal sealed class SentRecords(Func<SourceRecord, Exception, bool> canSkipFai
     public Func<IDisposable>? WatchDelivery { get; init; }
 
     /// <summary>Completes when the source wants its offsets to be stored.</summary>
-    public Task WhenWanted
+    public Task WhenStoreRequested
     {
         get
         {

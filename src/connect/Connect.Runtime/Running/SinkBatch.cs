@@ -10,7 +10,7 @@ internal sealed class SinkBatch
     public List<SinkRecord> Records { get; } = [];
 
     /// <summary>For each partition, the offset after its last record, even if that record was skipped.</summary>
-    public IReadOnlyDictionary<SinkPartition, long> Next => _nextOffsets;
+    public IReadOnlyDictionary<SinkPartition, long> NextOffsets => _nextOffsets;
 
     /// <param name="record">Null for a skipped record.</param>
     public void Add(SinkPartition partition, long offset, SinkRecord? record)

@@ -36,7 +36,7 @@ internal sealed class SinkHistories(AdminClient admin)
         }
 
         return new PartitionHistory(
-            forks.All.Select(fork => new PartitionFork(fork.StartOf(partition), fork.Id * ShiftPerId)));
+            forks.All.Select(fork => new PartitionFork(fork.GetStartOffset(partition), fork.Id * ShiftPerId)));
     }
 
     /// <summary>

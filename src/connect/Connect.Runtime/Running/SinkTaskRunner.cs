@@ -324,7 +324,7 @@ internal sealed partial class SinkTaskRunner : TaskRunner, ISinkTaskContext
                 ConnectMetrics.RecordPut(Setup, _batch.Records.Count, time.GetElapsedTime(startedAt));
             }
 
-            foreach (var (partition, next) in _batch.Next)
+            foreach (var (partition, next) in _batch.NextOffsets)
             {
                 _positions.MarkDelivered(partition, next);
             }

@@ -141,7 +141,7 @@ internal sealed partial class SourceTaskRunner : SourceRunner
     {
         while (true)
         {
-            await _sent.WhenWanted.WaitAsync(FlushInterval, Setup.Parts.Time, ending)
+            await _sent.WhenStoreRequested.WaitAsync(FlushInterval, Setup.Parts.Time, ending)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (ending.IsCancellationRequested)
             {

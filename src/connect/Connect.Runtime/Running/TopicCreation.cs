@@ -73,7 +73,7 @@ internal sealed class TopicCreation
     /// <summary>
     /// Lists the known keys of each topic creation group. The wildcard covers topic settings, which the brokers check.
     /// </summary>
-    public static IEnumerable<string> KeysOf(IReadOnlyDictionary<string, string?> settings) =>
+    public static IEnumerable<string> ListKnownKeys(IReadOnlyDictionary<string, string?> settings) =>
         from name in settings.ListOf(Prefix + Groups).Append(DefaultGroup)
         from key in new[] { Partitions, Replicas, Include, Exclude, "*" }
         select $"{Prefix}{name}.{key}";

@@ -108,8 +108,8 @@ internal sealed class TransformChain : IDisposable
     {
         var className = stepSettings.GetValueOrDefault(Type)
             ?? throw new ConfigException($"The required setting \"{prefix}{Type}\" is missing.");
-        var version = stepSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin);
-        return plugins.CreateFor<T>(prefix + Type, kind, className, version);
+        var version = stepSettings.GetValueOrDefault(ConnectorSettings.PluginVersionSuffix);
+        return plugins.CreateForSetting<T>(prefix + Type, kind, className, version);
     }
 
     private sealed record Step(Transform Transform, string ClassName, Predicate? Predicate, bool IsNegated);

@@ -66,7 +66,7 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
 
         var versionSetting = prefix.Length == 0
             ? ConnectorSettings.PluginVersion
-            : prefix + ConnectorSettings.VersionOfPlugin;
+            : prefix + ConnectorSettings.PluginVersionSuffix;
         var version = settings.GetValueOrDefault(versionSetting);
         try
         {
@@ -83,7 +83,7 @@ internal sealed partial class ConnectorSecrets(IReadOnlyDictionary<string, strin
                 return [];
             }
 
-            var passwordKeys = Validation.ConfigOf(plugin).Where(key => key.Type == ConfigType.Password);
+            var passwordKeys = Validation.GetConfigDefinition(plugin).Where(key => key.Type == ConfigType.Password);
             return [.. passwordKeys.Select(key => prefix + key.Name)];
         }
         catch (ConfigException)

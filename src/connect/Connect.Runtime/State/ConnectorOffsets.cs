@@ -17,14 +17,14 @@ internal sealed class ConnectorOffsets : ISourceOffsets, IAsyncDisposable
     public ConnectorOffsets(WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings)
     {
         _workerOffsets = dependencies.Offsets;
-        var topic = TopicOf(dependencies, settings);
+        var topic = GetOffsetTopic(dependencies, settings);
         if (topic != dependencies.OffsetTopic)
         {
             _connectorTopic = new OffsetTopic(dependencies.Client, topic, dependencies.Logs.CreateLogger("Milena.Connect"));
         }
     }
 
-    public static string TopicOf(WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings) =>
+    public static string GetOffsetTopic(WorkerDependencies dependencies, IReadOnlyDictionary<string, string?> settings) =>
         settings.GetValueOrDefault(ExactlyOnce.OffsetsTopic) is { Length: > 0 } topic ? topic : dependencies.OffsetTopic;
 
     public async ValueTask<IReadOnlyDictionary<string, object?>?> FindAsync(

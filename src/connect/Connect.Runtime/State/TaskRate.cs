@@ -9,7 +9,7 @@ namespace Milena.Connect.Runtime;
 internal sealed record TaskRate(string Worker, double RecordsPerSecond)
 {
     public const string Prefix = "rate-task-";
-    public const string Member = "recordsPerSecond";
+    public const string JsonPropertyName = "recordsPerSecond";
 
     public static string FormatKey(JobId task) => $"{Prefix}{task.Connector}-{task.Task}";
 
@@ -24,7 +24,7 @@ internal sealed record TaskRate(string Worker, double RecordsPerSecond)
         var value = StateJson.Write(json =>
         {
             json.WriteString("worker_id", rate.Worker);
-            json.WriteNumber(Member, rate.RecordsPerSecond);
+            json.WriteNumber(JsonPropertyName, rate.RecordsPerSecond);
         });
         return new(FormatKey(task), value);
     }
@@ -33,6 +33,6 @@ internal sealed record TaskRate(string Worker, double RecordsPerSecond)
     {
         using var json = JsonDocument.Parse(value);
         return new TaskRate(
-            json.RootElement.GetProperty("worker_id").GetString()!, json.RootElement.GetProperty(Member).GetDouble());
+            json.RootElement.GetProperty("worker_id").GetString()!, json.RootElement.GetProperty(JsonPropertyName).GetDouble());
     }
 }

@@ -6,15 +6,15 @@ namespace Milena.Connect.Runtime.Transforms;
 [Plugin("io.debezium.transforms.ExtractNewRecordState")]
 public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
 {
-    private const string Deletes = "delete.tombstone.handling.mode";
-    private const string OldDeletes = "delete.handling.mode";
-    private const string OldTombstones = "drop.tombstones";
+    private const string DeleteModeSetting = "delete.tombstone.handling.mode";
+    private const string LegacyDeleteModeSetting = "delete.handling.mode";
+    private const string LegacyDropTombstonesSetting = "drop.tombstones";
     private const string Fields = "add.fields";
     private const string FieldPrefix = "add.fields.prefix";
     private const string Headers = "add.headers";
     private const string HeaderPrefix = "add.headers.prefix";
     private const string Route = "route.by.field";
-    private const string Deleted = "__deleted";
+    private const string DeletedField = "__deleted";
     private const string Operation = "op";
     private const string Purpose = "extraction of the new row";
 
@@ -34,7 +34,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
     public override ConfigDefinition Config { get; } =
     [
         new(
-            Deletes,
+            DeleteModeSetting,
             ConfigType.String,
             "What becomes of a deleted row and of the tombstone behind it: nothing (drop), only the tombstone (tombstone), "
             + "the old row with __deleted=true (rewrite), both (rewrite-with-tombstone), "
@@ -42,11 +42,11 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         {
             AllowedValues = ["drop", "tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone"],
         },
-        new(OldDeletes, ConfigType.String, "The old way to say what becomes of a deleted row.")
+        new(LegacyDeleteModeSetting, ConfigType.String, "The old way to say what becomes of a deleted row.")
         {
             AllowedValues = ["drop", "rewrite", "none"], Importance = ConfigImportance.Low
         },
-        new(OldTombstones, ConfigType.Boolean, "The old way to leave out tombstones.")
+        new(LegacyDropTombstonesSetting, ConfigType.Boolean, "The old way to leave out tombstones.")
         {
             Importance = ConfigImportance.Low,
         },
@@ -75,20 +75,20 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
         _addedFields = ReadAdditions(config, Fields, FieldPrefix);
         _addedHeaders = ReadAdditions(config, Headers, HeaderPrefix);
         _routingField = config.Find(Route) is { Length: > 0 } route ? route : null;
-        var hasOldSettings = config.Find(OldDeletes) is not null || config.Find(OldTombstones) is not null;
-        if (hasOldSettings && config.Find(Deletes) is null)
+        var hasOldSettings = config.Find(LegacyDeleteModeSetting) is not null || config.Find(LegacyDropTombstonesSetting) is not null;
+        if (hasOldSettings && config.Find(DeleteModeSetting) is null)
         {
-            _deleteMode = config.Find(OldDeletes)?.ToLowerInvariant() switch
+            _deleteMode = config.Find(LegacyDeleteModeSetting)?.ToLowerInvariant() switch
             {
                 "rewrite" => DeletedRows.Rewrite,
                 "none" => DeletedRows.Empty,
                 _ => DeletedRows.Drop,
             };
-            _dropsTombstones = config.Find(OldTombstones) is null || config.GetBoolean(OldTombstones);
+            _dropsTombstones = config.Find(LegacyDropTombstonesSetting) is null || config.GetBoolean(LegacyDropTombstonesSetting);
             return;
         }
 
-        (_deleteMode, _dropsTombstones) = config.Find(Deletes)?.ToLowerInvariant() switch
+        (_deleteMode, _dropsTombstones) = config.Find(DeleteModeSetting)?.ToLowerInvariant() switch
         {
             "drop" => (DeletedRows.Drop, true),
             "rewrite" => (DeletedRows.Rewrite, true),
@@ -203,7 +203,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
 
         if (_deleteMode == DeletedRows.Rewrite)
         {
-            fields.Add(new Field(Deleted, Schema.String.Optional()));
+            fields.Add(new Field(DeletedField, Schema.String.Optional()));
         }
 
         return row with { IsOptional = false, Fields = [.. fields] };
@@ -229,7 +229,7 @@ public sealed class ExtractNewRecordState() : DataTransform(isKey: false)
 
         if (_deleteMode == DeletedRows.Rewrite)
         {
-            result[Deleted] = isDeleted ? "true" : "false";
+            result[DeletedField] = isDeleted ? "true" : "false";
         }
 
         return result;

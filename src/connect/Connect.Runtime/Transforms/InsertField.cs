@@ -80,7 +80,7 @@ public abstract class InsertField(bool isKey) : DataTransform(isKey)
                 if (getValue(record) is { } fieldValue)
                 {
                     // Write milliseconds, because without a schema a time would be serialized as a plain string.
-                    map[name] = fieldValue is DateTime time ? LogicalValues.MillisecondsOf(time) : fieldValue;
+                    map[name] = fieldValue is DateTime time ? LogicalValues.ToUnixMilliseconds(time) : fieldValue;
                 }
             }
 

@@ -67,7 +67,7 @@ internal static class ValueCaster
         bool flag => flag ? 1 : 0,
         float or double => long.CreateSaturating(Convert.ToDouble(value, CultureInfo.InvariantCulture)),
         BigDecimal number => unchecked((long)(ulong)(GetIntegerPart(number) & ulong.MaxValue)),
-        DateTime time => LogicalValues.MillisecondsOf(time),
+        DateTime time => LogicalValues.ToUnixMilliseconds(time),
         DateOnly date => date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber,
         TimeOnly time => time.Ticks / TimeSpan.TicksPerMillisecond,
         sbyte or short or int or long => Convert.ToInt64(value, CultureInfo.InvariantCulture),

@@ -15,65 +15,65 @@ public static class ConnectMetrics
     /// <summary>The name of the meter.</summary>
     public const string Name = "Milena.Connect";
 
-    private const string Worker = "kafka.connect.worker.";
-    private const string Task = "kafka.connect.connector-task.";
-    private const string Source = "kafka.connect.source-task.";
-    private const string Sink = "kafka.connect.sink-task.";
-    private const string Errors = "kafka.connect.task-error.";
+    private const string WorkerPrefix = "kafka.connect.worker.";
+    private const string TaskPrefix = "kafka.connect.connector-task.";
+    private const string SourcePrefix = "kafka.connect.source-task.";
+    private const string SinkPrefix = "kafka.connect.sink-task.";
+    private const string ErrorPrefix = "kafka.connect.task-error.";
 
     private static readonly Meter Meter = new(Name);
 
     private static readonly UpDownCounter<int> Connectors =
-        Meter.CreateUpDownCounter<int>($"{Worker}connector-count", "{connector}", "Connectors that this worker runs.");
+        Meter.CreateUpDownCounter<int>($"{WorkerPrefix}connector-count", "{connector}", "Connectors that this worker runs.");
     private static readonly UpDownCounter<int> Tasks =
-        Meter.CreateUpDownCounter<int>($"{Worker}task-count", "{task}", "Tasks that this worker runs.");
+        Meter.CreateUpDownCounter<int>($"{WorkerPrefix}task-count", "{task}", "Tasks that this worker runs.");
     private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) ConnectorStarts = CreateStartCounters("connector");
     private static readonly (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) TaskStarts = CreateStartCounters("task");
 
     private static readonly Histogram<int> BatchSize =
-        Meter.CreateHistogram<int>($"{Task}batch-size", "{record}", "Records that a plug-in gave or got at once.");
+        Meter.CreateHistogram<int>($"{TaskPrefix}batch-size", "{record}", "Records that a plug-in gave or got at once.");
     private static readonly Histogram<double> CommitTime =
-        Meter.CreateHistogram<double>($"{Task}offset-commit-time-ms", "ms", "The time that storing offsets took.");
+        Meter.CreateHistogram<double>($"{TaskPrefix}offset-commit-time-ms", "ms", "The time that storing offsets took.");
     private static readonly Counter<long> FailedCommits =
         Meter.CreateCounter<long>(
-            $"{Task}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
+            $"{TaskPrefix}offset-commit-failure-total", "{commit}", "Offsets that could not be stored, and are tried again.");
 
     private static readonly Counter<long> PolledRecords =
         Meter.CreateCounter<long>(
-            $"{Source}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
+            $"{SourcePrefix}source-record-poll-total", "{record}", "Records that a source gave, before transforms.");
     private static readonly Counter<long> WrittenRecords =
         Meter.CreateCounter<long>(
-            $"{Source}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
+            $"{SourcePrefix}source-record-write-total", "{record}", "Records of a source that were sent to their topics.");
     private static readonly Histogram<double> PollTime =
-        Meter.CreateHistogram<double>($"{Source}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
+        Meter.CreateHistogram<double>($"{SourcePrefix}poll-batch-time-ms", "ms", "The time that a source took for a batch.");
 
     private static readonly Counter<long> ReadRecords =
         Meter.CreateCounter<long>(
-            $"{Sink}sink-record-read-total", "{record}", "Records that were read for a sink, before transforms.");
+            $"{SinkPrefix}sink-record-read-total", "{record}", "Records that were read for a sink, before transforms.");
     private static readonly Counter<long> PutRecords = Meter.CreateCounter<long>(
-        $"{Sink}sink-record-send-total", "{record}", "Records that a sink took.");
+        $"{SinkPrefix}sink-record-send-total", "{record}", "Records that a sink took.");
     private static readonly Histogram<double> PutTime =
-        Meter.CreateHistogram<double>($"{Sink}put-batch-time-ms", "ms", "The time that a sink took for a batch.");
+        Meter.CreateHistogram<double>($"{SinkPrefix}put-batch-time-ms", "ms", "The time that a sink took for a batch.");
 
     private static readonly Counter<long> RecordErrors = Meter.CreateCounter<long>(
-        $"{Errors}total-record-errors",
+        $"{ErrorPrefix}total-record-errors",
         "{error}",
         "Errors while records were handled, those among them that a retry fixed.");
     private static readonly Counter<long> RecordFailures =
-        Meter.CreateCounter<long>($"{Errors}total-record-failures", "{record}", "Records that could not be handled.");
+        Meter.CreateCounter<long>($"{ErrorPrefix}total-record-failures", "{record}", "Records that could not be handled.");
     private static readonly Counter<long> SkippedRecords =
-        Meter.CreateCounter<long>($"{Errors}total-records-skipped", "{record}", "Records that were passed over.");
+        Meter.CreateCounter<long>($"{ErrorPrefix}total-records-skipped", "{record}", "Records that were passed over.");
     private static readonly Counter<long> Retries = Meter.CreateCounter<long>(
-        $"{Errors}total-retries", "{try}", "Tries after the first one.");
+        $"{ErrorPrefix}total-retries", "{try}", "Tries after the first one.");
     private static readonly Counter<long> LoggedErrors =
         Meter.CreateCounter<long>(
-            $"{Errors}total-errors-logged", "{error}", "Records that were passed over and logged.");
+            $"{ErrorPrefix}total-errors-logged", "{error}", "Records that were passed over and logged.");
     private static readonly Counter<long> DeadLetters =
         Meter.CreateCounter<long>(
-            $"{Errors}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
+            $"{ErrorPrefix}deadletterqueue-produce-requests", "{record}", "Records for the topic of dead letters.");
     private static readonly Counter<long> DeadLetterFailures =
         Meter.CreateCounter<long>(
-            $"{Errors}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
+            $"{ErrorPrefix}deadletterqueue-produce-failures", "{flush}", "Failures to write to the topic of dead letters.");
 
     internal static void CountJob(JobId job, int change)
     {
@@ -145,11 +145,11 @@ public static class ConnectMetrics
 
     private static (Counter<long> Attempts, Counter<long> Successes, Counter<long> Failures) CreateStartCounters(
         string jobKind) => (
-        Meter.CreateCounter<long>($"{Worker}{jobKind}-startup-attempts-total", "{start}", $"Starts of a {jobKind}."),
+        Meter.CreateCounter<long>($"{WorkerPrefix}{jobKind}-startup-attempts-total", "{start}", $"Starts of a {jobKind}."),
         Meter.CreateCounter<long>(
-            $"{Worker}{jobKind}-startup-success-total", "{start}", $"Starts of a {jobKind} that succeeded."),
+            $"{WorkerPrefix}{jobKind}-startup-success-total", "{start}", $"Starts of a {jobKind} that succeeded."),
         Meter.CreateCounter<long>(
-            $"{Worker}{jobKind}-startup-failure-total", "{start}", $"Starts of a {jobKind} that failed."));
+            $"{WorkerPrefix}{jobKind}-startup-failure-total", "{start}", $"Starts of a {jobKind} that failed."));
 
     private static TagList CreateTags(string connector, int? task)
     {

@@ -32,9 +32,9 @@ public static class ConnectorKeys
 
     private static readonly (string Name, PluginKind Kind, string Default)[] Converters =
     [
-        (ConnectorSettings.KeyConverter, PluginKind.Converter, RecordConverters.Json),
-        (ConnectorSettings.ValueConverter, PluginKind.Converter, RecordConverters.Json),
-        (ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter, RecordConverters.Simple),
+        (ConnectorSettings.KeyConverter, PluginKind.Converter, RecordConverters.DefaultConverterClass),
+        (ConnectorSettings.ValueConverter, PluginKind.Converter, RecordConverters.DefaultConverterClass),
+        (ConnectorSettings.HeaderConverter, PluginKind.HeaderConverter, RecordConverters.DefaultHeaderConverterClass),
     ];
 
     private static readonly (string List, PluginKind Kind, string[] Keys)[] Steps =
@@ -74,7 +74,7 @@ public static class ConnectorKeys
             .ToList();
         var warnings = unknown
             .Take(MaxWarnings)
-            .Select(key => new ConfigProblem(KnownKeys.Shown(key), DescribeUnknownKey(key, known, settings)))
+            .Select(key => new ConfigProblem(KnownKeys.FormatKeyForDisplay(key), DescribeUnknownKey(key, known, settings)))
             .ToList();
         if (unknown.Count > MaxWarnings)
         {
@@ -87,7 +87,7 @@ public static class ConnectorKeys
     private static ConfigProblem CreateMemberWarning(string name)
     {
         var description = KnownKeys.Describe(name, Spelling.FindMistyped(name, RequestMembers), "member");
-        return new ConfigProblem(KnownKeys.Shown(name), $"{description} A connector's settings stand within 'config'.");
+        return new ConfigProblem(KnownKeys.FormatKeyForDisplay(name), $"{description} A connector's settings stand within 'config'.");
     }
 
     private static string DescribeUnknownKey(string key, KnownKeys known, IReadOnlyDictionary<string, string?> settings)
@@ -106,7 +106,7 @@ public static class ConnectorKeys
                 .Any(listed => key.StartsWith($"{list}.{listed}.", StringComparison.Ordinal));
             if (!isListed)
             {
-                return $"{warning} '{list}' does not list '{KnownKeys.Shown(alias)}'.";
+                return $"{warning} '{list}' does not list '{KnownKeys.FormatKeyForDisplay(alias)}'.";
             }
         }
 
@@ -128,21 +128,21 @@ public static class ConnectorKeys
             .. connector.OtherKeys,
             .. JavaOnlyKeys,
             MirroredConnectors.Token,
-            .. ClientKeys.Under(ClientSettings.ProducerPrefix, ClientSettings.ProducerKeys),
+            .. ClientKeys.WithPrefix(ClientSettings.ProducerPrefix, ClientSettings.ProducerKeys),
         ];
         if (isSink)
         {
-            names.AddRange(ClientKeys.Under(ClientSettings.ConsumerPrefix, ClientSettings.ConsumerKeys));
+            names.AddRange(ClientKeys.WithPrefix(ClientSettings.ConsumerPrefix, ClientSettings.ConsumerKeys));
         }
         else
         {
-            names.AddRange(TopicCreation.KeysOf(settings));
+            names.AddRange(TopicCreation.ListKnownKeys(settings));
         }
 
         foreach (var (name, kind, defaultClass) in Converters)
         {
             var (type, converterSettings) = RecordConverters.Find(name, defaultClass, settings, worker);
-            names.AddRange(ClientKeys.Under($"{name}.", ListPluginKeys(plugins, kind, type, converterSettings)));
+            names.AddRange(ClientKeys.WithPrefix($"{name}.", ListPluginKeys(plugins, kind, type, converterSettings)));
         }
 
         foreach (var (list, kind, keys) in Steps)
@@ -152,7 +152,7 @@ public static class ConnectorKeys
                 var stepSettings = settings.Under(prefix);
                 var type = stepSettings.GetValueOrDefault(TransformChain.Type);
                 var pluginKeys = type is null ? [] : ListPluginKeys(plugins, kind, type, stepSettings);
-                names.AddRange(ClientKeys.Under(prefix, [.. keys, .. pluginKeys]));
+                names.AddRange(ClientKeys.WithPrefix(prefix, [.. keys, .. pluginKeys]));
             }
         }
 
@@ -162,9 +162,9 @@ public static class ConnectorKeys
             WithoutEffect = new(
             [
                 .. otherRunnerKeys.Select(key => key.Name),
-                .. clients.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
+                .. clients.SelectMany(client => ClientKeys.WithPrefix(client, ClientKeys.All)),
                 .. Converters.SelectMany(
-                    converter => ClientKeys.Under($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
+                    converter => ClientKeys.WithPrefix($"{converter.Name}.", ["schemas.enable", "schema.registry.url"])),
             ]),
         };
     }
@@ -177,13 +177,13 @@ public static class ConnectorKeys
     {
         try
         {
-            var version = pluginSettings.GetValueOrDefault(ConnectorSettings.VersionOfPlugin);
+            var version = pluginSettings.GetValueOrDefault(ConnectorSettings.PluginVersionSuffix);
             if (plugins.Find(kind, type, version) is not { } plugin)
             {
                 return ["*"];
             }
 
-            return Validation.ConfigOf(plugin).Select(key => key.Name).Append(ConnectorSettings.VersionOfPlugin);
+            return Validation.GetConfigDefinition(plugin).Select(key => key.Name).Append(ConnectorSettings.PluginVersionSuffix);
         }
         catch (ConfigException)
         {

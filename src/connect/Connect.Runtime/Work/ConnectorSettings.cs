@@ -12,7 +12,7 @@ internal static class ConnectorSettings
     /// <summary>
     /// Follows the prefix of a converter, transform or predicate: <c>value.converter.plugin.version</c>.
     /// </summary>
-    public const string VersionOfPlugin = "plugin.version";
+    public const string PluginVersionSuffix = "plugin.version";
 
     public const string MaxTasks = "tasks.max";
     public const string EnforceMax = "tasks.max.enforce";
@@ -73,7 +73,7 @@ internal static class ConnectorSettings
             DisplayName = "Key converter class",
             Width = ConfigWidth.Short
         },
-        new($"{KeyConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the key converter, where there are several.")
+        new($"{KeyConverter}.{PluginVersionSuffix}", ConfigType.String, "The version of the key converter, where there are several.")
         {
             Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Key converter version"
         },
@@ -84,7 +84,7 @@ internal static class ConnectorSettings
             DisplayName = "Value converter class",
             Width = ConfigWidth.Short
         },
-        new($"{ValueConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the value converter, where there are several.")
+        new($"{ValueConverter}.{PluginVersionSuffix}", ConfigType.String, "The version of the value converter, where there are several.")
         {
             Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Value converter version"
         },
@@ -95,7 +95,7 @@ internal static class ConnectorSettings
             DisplayName = "Header converter class",
             Width = ConfigWidth.Short
         },
-        new($"{HeaderConverter}.{VersionOfPlugin}", ConfigType.String, "The version of the header converter, where there are several.")
+        new($"{HeaderConverter}.{PluginVersionSuffix}", ConfigType.String, "The version of the header converter, where there are several.")
         {
             Importance = ConfigImportance.Low, Group = CommonGroup, DisplayName = "Header converter version"
         },

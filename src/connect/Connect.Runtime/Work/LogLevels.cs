@@ -77,7 +77,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? initialLevel) : I
         _overrides[logger] = (level, now);
         foreach (var adjustable in _loggers.Values)
         {
-            adjustable.Least = GetEffectiveLevel(adjustable.Name);
+            adjustable.MinLevel = GetEffectiveLevel(adjustable.Name);
         }
 
         return
@@ -90,7 +90,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? initialLevel) : I
 
     public ILogger CreateLogger(string categoryName) =>
         _loggers.GetOrAdd(
-            categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { Least = GetEffectiveLevel(name) });
+            categoryName, name => new Adjustable(name, logs.CreateLogger(name)) { MinLevel = GetEffectiveLevel(name) });
 
     public void AddProvider(ILoggerProvider provider) => logs.AddProvider(provider);
 
@@ -135,7 +135,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? initialLevel) : I
 
         public string Name => name;
 
-        public LogLevel Least
+        public LogLevel MinLevel
         {
             get => (LogLevel)_level;
             set => _level = (int)value;
@@ -145,7 +145,7 @@ internal sealed class LogLevels(ILoggerFactory logs, LogLevel? initialLevel) : I
             where TState : notnull => inner.BeginScope(state);
 
         public bool IsEnabled(LogLevel logLevel) =>
-            logLevel >= Least && logLevel != LogLevel.None && inner.IsEnabled(logLevel);
+            logLevel >= MinLevel && logLevel != LogLevel.None && inner.IsEnabled(logLevel);
 
         public void Log<TState>(
             LogLevel logLevel,

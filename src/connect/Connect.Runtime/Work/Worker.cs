@@ -103,17 +103,17 @@ internal sealed partial class Worker : IAsyncDisposable
     /// <inheritdoc cref="Packages"/>
     public PackageChanges? PackageChanges { get; }
 
-    public PluginCatalog Plugins => Parts.Plugins;
+    public PluginCatalog Plugins => Dependencies.Plugins;
 
     public ConnectStore Store { get; }
 
-    public WorkerDependencies Parts => _dependencies.Value;
+    public WorkerDependencies Dependencies => _dependencies.Value;
 
     public StatusPublisher Board => _publisher;
 
     /// <summary>Why the stored statuses may be out of date; null if they are not.</summary>
     /// <param name="sinkGroup">The group that a sink reads with.</param>
-    public string? FindUnconfirmed(string? sinkGroup = null)
+    public string? FindUnconfirmedReason(string? sinkGroup = null)
     {
         if (_options.FindCoordinatorProblem(_options.Group) is { } problem)
         {
@@ -245,7 +245,7 @@ internal sealed partial class Worker : IAsyncDisposable
             slotCount = offsetTopic.Partitions.Count;
         }
 
-        var actor = _system.ActorOf(Props.Create(() => new WorkerActor(Store, Parts, _publisher, _options, slotCount)));
+        var actor = _system.ActorOf(Props.Create(() => new WorkerActor(Store, Dependencies, _publisher, _options, slotCount)));
         _actor = actor;
         Store.ConfigsChanged += () => actor.Tell(new WorkerActor.Check());
         Store.RestartRequested += request => actor.Tell(request);

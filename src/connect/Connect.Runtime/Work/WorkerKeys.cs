@@ -9,7 +9,7 @@ namespace Milena.Connect.Runtime;
 internal static class WorkerKeys
 {
     private static readonly string[] ClientPrefixes =
-        ["", ClientSettings.WorkersProducer, ClientSettings.WorkersConsumer, "admin."];
+        ["", ClientSettings.WorkerProducerPrefix, ClientSettings.WorkerConsumerPrefix, "admin."];
 
     private static readonly string[] StoragePrefixes = ["config.storage.", "offset.storage.", "status.storage."];
 
@@ -31,8 +31,8 @@ internal static class WorkerKeys
         "offset.flush.interval.ms",
         "task.shutdown.graceful.timeout.ms",
         "topic.creation.enable",
-        .. ClientKeys.Under(ClientSettings.WorkersProducer, ClientSettings.ProducerKeys),
-        .. ClientKeys.Under(ClientSettings.WorkersConsumer, ClientSettings.ConsumerKeys),
+        .. ClientKeys.WithPrefix(ClientSettings.WorkerProducerPrefix, ClientSettings.ProducerKeys),
+        .. ClientKeys.WithPrefix(ClientSettings.WorkerConsumerPrefix, ClientSettings.ConsumerKeys),
     ];
 
     private static readonly string[] DistributedKeys =
@@ -47,8 +47,8 @@ internal static class WorkerKeys
         "plugin.discovery",
         "plugin.path",
         "rest.*",
-        .. StoragePrefixes.SelectMany(storage => ClientKeys.Under(storage, ["partitions", "replication.factor"])),
-        .. ClientPrefixes.SelectMany(client => ClientKeys.Under(client, ClientKeys.All)),
+        .. StoragePrefixes.SelectMany(storage => ClientKeys.WithPrefix(storage, ["partitions", "replication.factor"])),
+        .. ClientPrefixes.SelectMany(client => ClientKeys.WithPrefix(client, ClientKeys.All)),
     ];
 
     /// <summary>
@@ -59,15 +59,15 @@ internal static class WorkerKeys
     [
         .. CommonKeys, OffsetFile.Setting, "listeners", "plugin.path",
         .. ClientPrefixes.SelectMany(
-            client => ClientKeys.Under(client, ClientKeys.Security.Append("bootstrap.servers"))),
+            client => ClientKeys.WithPrefix(client, ClientKeys.Security.Append("bootstrap.servers"))),
     ])
     {
         WithoutEffect = new(KafkaWorkerKeys),
     };
 
     public static KnownKeys OfNode(string prefix) =>
-        new(ClientKeys.Under(prefix, [.. CommonKeys, .. DistributedKeys]))
+        new(ClientKeys.WithPrefix(prefix, [.. CommonKeys, .. DistributedKeys]))
         {
-            WithoutEffect = new(ClientKeys.Under(prefix, KafkaWorkerKeys)),
+            WithoutEffect = new(ClientKeys.WithPrefix(prefix, KafkaWorkerKeys)),
         };
 }

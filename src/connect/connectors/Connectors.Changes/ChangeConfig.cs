@@ -19,21 +19,21 @@ internal static class ChangeConfig
     public const string SnapshotTables = "snapshot.include.collection.list";
     public const string ChunkRows = "incremental.snapshot.chunk.size";
     public const string Tombstones = "tombstones.on.delete";
-    public const string Skipped = "skipped.operations";
-    public const string Decimals = "decimal.handling.mode";
-    public const string Times = "time.precision.mode";
-    public const string Binaries = "binary.handling.mode";
-    public const string Names = "schema.name.adjustment.mode";
+    public const string SkippedOperations = "skipped.operations";
+    public const string DecimalMode = "decimal.handling.mode";
+    public const string TimePrecisionMode = "time.precision.mode";
+    public const string BinaryMode = "binary.handling.mode";
+    public const string SchemaNameMode = "schema.name.adjustment.mode";
     public const string FieldNames = "field.name.adjustment.mode";
-    public const string HeartbeatEvery = "heartbeat.interval.ms";
+    public const string HeartbeatInterval = "heartbeat.interval.ms";
     public const string HeartbeatPrefix = "topic.heartbeat.prefix";
     public const string HeartbeatQuery = "heartbeat.action.query";
     public const string Transactions = "provide.transaction.metadata";
     public const string BatchRows = "max.batch.size";
 
-    public const string Connection = "Connection";
-    public const string Tables = "Tables";
-    public const string Records = "Records";
+    public const string ConnectionGroup = "Connection";
+    public const string TablesGroup = "Tables";
+    public const string RecordsGroup = "Records";
 
     /// <summary>
     /// Debezium's settings that change records or hide data, and are not supported. They are refused, because ignoring
@@ -69,48 +69,48 @@ internal static class ChangeConfig
         {
             IsRequired = true,
             Importance = ConfigImportance.High,
-            Group = Connection,
+            Group = ConnectionGroup,
         },
         new(Port, ConfigType.Int, "The server's port.")
         {
-            Default = defaultPort, Importance = ConfigImportance.High, Group = Connection,
+            Default = defaultPort, Importance = ConfigImportance.High, Group = ConnectionGroup,
             FindProblem = ConfigChecks.Between(1, 65535)
         },
         new(User, ConfigType.String, userDescription)
         {
-            IsRequired = true, Importance = ConfigImportance.High, Group = Connection
+            IsRequired = true, Importance = ConfigImportance.High, Group = ConnectionGroup
         },
         new(Secret, ConfigType.Password, "The user's password.")
         {
             Importance = ConfigImportance.High,
-            Group = Connection,
+            Group = ConnectionGroup,
         },
     ];
 
     /// <param name="table">The form of a table's full name, such as SCHEMA.TABLE.</param>
     public static IEnumerable<ConfigKey> TableKeys(string table) =>
     [
-        List(TableInclude, $"Regular expressions for the tables to read, as {table}. Left out, all are."),
-        List(TableExclude, $"Regular expressions for the tables to leave out, as {table}."),
-        List(ColumnInclude, $"Regular expressions for the columns to read, as {table}.COLUMN. Columns of the primary key are always in the key."),
-        List(ColumnExclude, $"Regular expressions for the columns to leave out, as {table}.COLUMN."),
+        DefinePatternList(TableInclude, $"Regular expressions for the tables to read, as {table}. Left out, all are."),
+        DefinePatternList(TableExclude, $"Regular expressions for the tables to leave out, as {table}."),
+        DefinePatternList(ColumnInclude, $"Regular expressions for the columns to read, as {table}.COLUMN. Columns of the primary key are always in the key."),
+        DefinePatternList(ColumnExclude, $"Regular expressions for the columns to leave out, as {table}.COLUMN."),
         new(
             Snapshot,
             ConfigType.String,
             "When the rows that are there already are read: the first time (initial), each time (always), never (no_data), "
             + "or also when changes were missed (when_needed). With initial_only, changes are not read.")
         {
-            Default = "initial", Importance = ConfigImportance.High, Group = Tables,
+            Default = "initial", Importance = ConfigImportance.High, Group = TablesGroup,
             AllowedValues = ["initial", "initial_only", "always", "no_data", "never", "when_needed"],
         },
-        List(SnapshotTables, $"Regular expressions for the tables whose rows are read then, as {table}. Left out, all are."),
+        DefinePatternList(SnapshotTables, $"Regular expressions for the tables whose rows are read then, as {table}. Left out, all are."),
         new(ChunkRows, ConfigType.Int, "The most rows that one query reads of a table that is captured later than the others.")
         {
-            Default = "1024", Group = Tables, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "1024", Group = TablesGroup, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
         },
     ];
 
-    /// <param name="timeModes">The values of <see cref="Times"/>, the default first.</param>
+    /// <param name="timeModes">The values of <see cref="TimePrecisionMode"/>, the default first.</param>
     public static IEnumerable<ConfigKey> RecordKeys(params string[] timeModes) =>
     [
         new(
@@ -118,67 +118,67 @@ internal static class ChangeConfig
             "The first part of the names of topics and schemas. It also names the stored offset: a connector with another prefix starts over.")
         {
             Importance = ConfigImportance.High,
-            Group = Records,
+            Group = RecordsGroup,
             FindProblem = value => FindPrefixProblem((string)value),
         },
         new(OldPrefix, ConfigType.String, "The old name of topic.prefix.")
         {
-            Importance = ConfigImportance.Low, Group = Records, IsVisible = config => config.Find(OldPrefix) is not null
+            Importance = ConfigImportance.Low, Group = RecordsGroup, IsVisible = config => config.Find(OldPrefix) is not null
         },
         new(
             Tombstones, ConfigType.Boolean,
             "Whether a record without a value follows that of a deleted row, so that compaction removes the row's records.")
         {
-            Default = "true", Group = Records
+            Default = "true", Group = RecordsGroup
         },
-        new(Skipped, ConfigType.List, "Which changes are left out: c for inserted, u for updated, d for deleted rows, t for emptied tables; or none.")
+        new(SkippedOperations, ConfigType.List, "Which changes are left out: c for inserted, u for updated, d for deleted rows, t for emptied tables; or none.")
         {
-            Default = "t", Group = Records, AllowedValues = ["c", "u", "d", "t", "none"]
+            Default = "t", Group = RecordsGroup, AllowedValues = ["c", "u", "d", "t", "none"]
         },
-        new(Decimals, ConfigType.String, "What becomes of decimal numbers: all digits, floating-point numbers or texts.")
+        new(DecimalMode, ConfigType.String, "What becomes of decimal numbers: all digits, floating-point numbers or texts.")
         {
-            Default = "precise", Group = Records, AllowedValues = ["precise", "double", "string"]
+            Default = "precise", Group = RecordsGroup, AllowedValues = ["precise", "double", "string"]
         },
         new(
-            Times, ConfigType.String,
+            TimePrecisionMode, ConfigType.String,
             "The unit of dates and times: that of the column, microseconds for all times of day, Connect's own types in milliseconds, "
             + "or texts of ISO 8601.")
         {
-            Default = timeModes[0], Group = Records, AllowedValues = timeModes,
+            Default = timeModes[0], Group = RecordsGroup, AllowedValues = timeModes,
         },
-        new(Binaries, ConfigType.String, "What becomes of binary columns.")
+        new(BinaryMode, ConfigType.String, "What becomes of binary columns.")
         {
-            Default = "bytes", Group = Records, AllowedValues = ["bytes", "base64", "base64-url-safe", "hex"]
+            Default = "bytes", Group = RecordsGroup, AllowedValues = ["bytes", "base64", "base64-url-safe", "hex"]
         },
-        new(Names, ConfigType.String, "Whether letters that Avro does not allow become underscores in the names of schemas.")
+        new(SchemaNameMode, ConfigType.String, "Whether letters that Avro does not allow become underscores in the names of schemas.")
         {
-            Default = "none", Group = Records, AllowedValues = ["none", "avro"]
+            Default = "none", Group = RecordsGroup, AllowedValues = ["none", "avro"]
         },
         new(FieldNames, ConfigType.String, "Whether letters that Avro does not allow become underscores in the names of fields.")
         {
-            Default = "none", Group = Records, AllowedValues = ["none", "avro"]
+            Default = "none", Group = RecordsGroup, AllowedValues = ["none", "avro"]
         },
         new(
             Transactions, ConfigType.Boolean,
             "Whether records name their transaction, and the topic PREFIX.transaction tells where each begins and ends.")
         {
-            Default = "false", Group = Records
+            Default = "false", Group = RecordsGroup
         },
-        new(HeartbeatEvery, ConfigType.Int, "How often a heartbeat is written; 0 for never.")
+        new(HeartbeatInterval, ConfigType.Int, "How often a heartbeat is written; 0 for never.")
         {
-            Default = "0", Group = Records, FindProblem = ConfigChecks.AtLeast(0)
+            Default = "0", Group = RecordsGroup, FindProblem = ConfigChecks.AtLeast(0)
         },
         new(HeartbeatPrefix, ConfigType.String, "The topic of heartbeats, before a dot and the prefix of the others.")
         {
-            Default = "__debezium-heartbeat", Group = Records, Importance = ConfigImportance.Low
+            Default = "__debezium-heartbeat", Group = RecordsGroup, Importance = ConfigImportance.Low
         },
         new(HeartbeatQuery, ConfigType.String, "A statement that the database runs with each heartbeat.")
         {
-            Group = Records, Importance = ConfigImportance.Low
+            Group = RecordsGroup, Importance = ConfigImportance.Low
         },
         new(BatchRows, ConfigType.Int, "The most records that are handed on at once.")
         {
-            Default = "2048", Group = Records, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
+            Default = "2048", Group = RecordsGroup, Importance = ConfigImportance.Low, FindProblem = ConfigChecks.AtLeast(1)
         },
     ];
 
@@ -205,11 +205,11 @@ internal static class ChangeConfig
         context.ReportStatus("settings", ignoredNote);
 
         string? typesNote = null;
-        var hasChosenModes = config.Settings.ContainsKey(Decimals) && config.Settings.ContainsKey(Times);
+        var hasChosenModes = config.Settings.ContainsKey(DecimalMode) && config.Settings.ContainsKey(TimePrecisionMode);
         if (LogicalTypes.MayLoseSchemas(config.Settings) && !hasChosenModes)
         {
-            typesNote = $"JSON without a schema has decimals as Base64, and dates and times as numbers. {Decimals}=string and "
-                + $"{Times}=isostring make them readable, which changes the form of the records.";
+            typesNote = $"JSON without a schema has decimals as Base64, and dates and times as numbers. {DecimalMode}=string and "
+                + $"{TimePrecisionMode}=isostring make them readable, which changes the form of the records.";
         }
 
         context.ReportStatus("types", typesNote);
@@ -249,25 +249,25 @@ internal static class ChangeConfig
     }
 
     /// <summary>The names of the given settings whose values are neither empty nor false.</summary>
-    public static IEnumerable<string> FindSet(ConfigValues config, IEnumerable<string> names) =>
+    public static IEnumerable<string> FindEnabledSettings(ConfigValues config, IEnumerable<string> names) =>
         names.Where(name => config.Settings.GetValueOrDefault(name) is { Length: > 0 } and not "false");
 
     /// <summary>A problem for each of these unsupported settings that is set.</summary>
     public static IEnumerable<ConfigProblem> Reject(ConfigValues config, IEnumerable<string> names) =>
-        FindSet(config, names)
+        FindEnabledSettings(config, names)
             .Select(name => CreateUnsupportedProblem(name, ""));
 
     /// <summary>A list of patterns. Its type is string, because a pattern may contain a comma.</summary>
-    public static ConfigKey List(string name, string documentation) =>
+    public static ConfigKey DefinePatternList(string name, string documentation) =>
         new(name, ConfigType.String, documentation)
         {
-            Group = Tables,
+            Group = TablesGroup,
             Importance = name == TableInclude ? ConfigImportance.High : ConfigImportance.Medium,
             FindProblem = value => Patterns.FindProblem((string)value)
         };
 
     private static bool IsUnsupported(string name) =>
-        !ColumnMasks.Has(name) && UnsupportedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+        !ColumnMasks.IsMaskSetting(name) && UnsupportedPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static string? FindPrefixProblem(string prefix)
     {

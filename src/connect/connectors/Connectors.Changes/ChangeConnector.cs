@@ -13,7 +13,7 @@ public abstract class ChangeConnector : SourceConnector
     public override IEnumerable<string> OtherKeys => ChangeConfig.OtherKeys;
 
     /// <summary>The configuration with which the connector was started.</summary>
-    private protected ConfigValues Started { get; private set; } = null!;
+    private protected ConfigValues StartedConfig { get; private set; } = null!;
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation) =>
@@ -26,7 +26,7 @@ public abstract class ChangeConnector : SourceConnector
             throw new ConfigException(problem.Message);
         }
 
-        Started = config;
+        StartedConfig = config;
         ChangeConfig.ReportNotes(context, config, FindIgnored(config).Union(ChangeConfig.FindUnneeded(config, Config)));
         return Task.CompletedTask;
     }
@@ -34,7 +34,7 @@ public abstract class ChangeConnector : SourceConnector
     /// <summary>A single task, because the database's log must be read in order.</summary>
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation) =>
-        new([Started.Settings]);
+        new([StartedConfig.Settings]);
 
     public override bool? IsExactlyOnce(ConfigValues config) => true;
 

@@ -13,8 +13,8 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
         new(config.Find(ChangeConfig.ColumnInclude), config.Find(ChangeConfig.ColumnExclude));
     private readonly Patterns _snapshotTables = new(config.Find(ChangeConfig.SnapshotTables), exclude: null);
     private readonly HashSet<string> _skippedOperations =
-        [.. config.GetList(ChangeConfig.Skipped).Select(text => text.ToLowerInvariant())];
-    private readonly bool _hasAvroSchemaNames = config.GetString(ChangeConfig.Names)
+        [.. config.GetList(ChangeConfig.SkippedOperations).Select(text => text.ToLowerInvariant())];
+    private readonly bool _hasAvroSchemaNames = config.GetString(ChangeConfig.SchemaNameMode)
         .Equals("avro", StringComparison.OrdinalIgnoreCase);
     private readonly bool _hasAvroFields = ReadLowerCase(config, ChangeConfig.FieldNames) == "avro";
 
@@ -50,15 +50,15 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public bool HasTombstones { get; } = config.GetBoolean(ChangeConfig.Tombstones);
 
-    public string Decimals { get; } = ReadLowerCase(config, ChangeConfig.Decimals);
+    public string DecimalMode { get; } = ReadLowerCase(config, ChangeConfig.DecimalMode);
 
-    public string Times { get; } = ReadLowerCase(config, ChangeConfig.Times);
+    public string TimePrecisionMode { get; } = ReadLowerCase(config, ChangeConfig.TimePrecisionMode);
 
-    public string Binaries { get; } = ReadLowerCase(config, ChangeConfig.Binaries);
+    public string BinaryMode { get; } = ReadLowerCase(config, ChangeConfig.BinaryMode);
 
     public bool HasTransactions { get; } = config.GetBoolean(ChangeConfig.Transactions);
 
-    public TimeSpan HeartbeatInterval { get; } = config.GetMs(ChangeConfig.HeartbeatEvery);
+    public TimeSpan HeartbeatInterval { get; } = config.GetMs(ChangeConfig.HeartbeatInterval);
 
     public string HeartbeatTopic => $"{config.GetString(ChangeConfig.HeartbeatPrefix)}.{Prefix}";
 
@@ -68,7 +68,7 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
 
     public int BatchRows { get; } = config.GetInt(ChangeConfig.BatchRows);
 
-    public bool HasTable(string schema, string table) => _schemas.Has(schema) && _tables.Has($"{schema}.{table}");
+    public bool IsTableIncluded(string schema, string table) => _schemas.Matches(schema) && _tables.Matches($"{schema}.{table}");
 
     /// <summary>
     /// The include patterns that match none of these tables, because of a typing error or a table that the server does
@@ -86,9 +86,9 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     }
 
     /// <summary>Whether the snapshot reads the table's existing rows.</summary>
-    public bool HasRows(string schema, string table) => _snapshotTables.Has($"{schema}.{table}");
+    public bool IsInSnapshot(string schema, string table) => _snapshotTables.Matches($"{schema}.{table}");
 
-    public bool HasColumn(string schema, string table, string column) => _columns.Has($"{schema}.{table}.{column}");
+    public bool IsColumnIncluded(string schema, string table, string column) => _columns.Matches($"{schema}.{table}.{column}");
 
     public bool Skips(string operation) => _skippedOperations.Contains(operation);
 
@@ -103,11 +103,11 @@ internal class ChangeSettings(ConfigValues config, string groupInclude, string g
     }
 
     /// <summary>The name of a schema.</summary>
-    public string NameOf(string name) =>
+    public string AdjustSchemaName(string name) =>
         _hasAvroSchemaNames ? string.Join('.', name.Split('.').Select(ToAvroName)) : name;
 
     /// <summary>The name of a column's field.</summary>
-    public string FieldOf(string column) => _hasAvroFields ? ToAvroName(column) : column;
+    public string GetFieldName(string column) => _hasAvroFields ? ToAvroName(column) : column;
 
     protected static string ReadLowerCase(ConfigValues config, string name) =>
         config.GetString(name).ToLowerInvariant();

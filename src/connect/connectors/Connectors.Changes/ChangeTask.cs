@@ -16,7 +16,7 @@ internal abstract class ChangeTask : SourceTask
     /// The minimum time between storing offsets. It is short because a PostgreSQL server that shuts down waits until
     /// all it has sent is confirmed, and a confirmation needs a stored offset.
     /// </summary>
-    protected static readonly TimeSpan StoreEvery = TimeSpan.FromSeconds(1);
+    protected static readonly TimeSpan MinStoreInterval = TimeSpan.FromSeconds(1);
 
     private CancellationTokenSource _readCancellation = new();
     private ISourceTaskContext _context = null!;
@@ -41,7 +41,7 @@ internal abstract class ChangeTask : SourceTask
     private bool _hasFailedHeartbeat;
 
     /// <summary>The time between storing offsets.</summary>
-    protected virtual TimeSpan StoreInterval => StoreEvery;
+    protected virtual TimeSpan StoreInterval => MinStoreInterval;
 
     /// <summary>The source updates this progress, and the task adds it to the source's offsets.</summary>
     protected SnapshotProgress Progress { get; private set; } = null!;
@@ -228,7 +228,7 @@ internal abstract class ChangeTask : SourceTask
             }
         }
 
-        return _envelope.Beat(offset);
+        return _envelope.CreateHeartbeat(offset);
     }
 
     /// <summary>Stops reading and closes the connection. The next poll connects again.</summary>

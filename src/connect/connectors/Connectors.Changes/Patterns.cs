@@ -16,7 +16,7 @@ internal sealed partial class Patterns(string? include, string? exclude)
     private readonly List<Regex>? _include = include is { Length: > 0 } ? Compile(include) : null;
     private readonly List<Regex> _exclude = exclude is { Length: > 0 } ? Compile(exclude) : [];
 
-    public bool Has(string name)
+    public bool Matches(string name)
     {
         var isIncluded = _include is null || _include.Exists(pattern => pattern.IsMatch(name));
         return isIncluded && !_exclude.Exists(pattern => pattern.IsMatch(name));

@@ -8,7 +8,7 @@ namespace Milena.Connectors.ClickHouse;
 internal sealed class ClickHouseException(int code, string text) : Exception(Shorten(text))
 {
     private const int MaxLength = 500;
-    private const string InView = "while pushing to view";
+    private const string ViewErrorMarker = "while pushing to view";
 
     /// <summary>
     /// The same call may work later: a timeout, a lost replica, a read-only table, too many parts, or a lack of space
@@ -20,10 +20,10 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
         && !HasTooManyPartitions;
 
     /// <summary>Whether a column or table error suggests that the cached table definition is out of date.</summary>
-    public bool IsAboutTables => code is 16 or 20 or 44 or 47 or 60 && !IsFromView;
+    public bool IsSchemaMismatch => code is 16 or 20 or 44 or 47 or 60 && !IsFromView;
 
     /// <summary>Whether a materialized view failed. The rows may already be in the target table.</summary>
-    public bool IsFromView => ResponseContains(InView);
+    public bool IsFromView => ResponseContains(ViewErrorMarker);
 
     /// <summary>
     /// Whether the batch was rejected for its data or size, with nothing written: the server parses and validates a
@@ -31,12 +31,12 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     /// shard may already have written its rows.
     /// </summary>
     public bool IsBatchRejected =>
-        (IsAboutValues || HasTooManyPartitions) && !IsFromView && !ResponseContains("Received from");
+        (IsValueError || HasTooManyPartitions) && !IsFromView && !ResponseContains("Received from");
 
     /// <summary>This error shares code 252 with the transient "too many parts", but needs a smaller batch.</summary>
     private bool HasTooManyPartitions => code == 252 && ResponseContains("Too many partitions");
 
-    private bool IsAboutValues => code switch
+    private bool IsValueError => code switch
     {
         // A value cannot be parsed.
         6 or 25 or 26 or 27 or 38 or 41 or 72 or 117 or 130 or 376 or 441 or 467 or 675 or 676 or 691 => true,
@@ -50,7 +50,7 @@ internal sealed class ClickHouseException(int code, string text) : Exception(Sho
     };
 
     /// <summary>Whether the error names the view as one through which the rows went.</summary>
-    public bool IsFrom(MaterializedView view) => text.Replace("`", "", StringComparison.Ordinal).Split(InView).Skip(1)
+    public bool IsFrom(MaterializedView view) => text.Replace("`", "", StringComparison.Ordinal).Split(ViewErrorMarker).Skip(1)
         .Any(rest => Regex.IsMatch(rest, $@"^ {Regex.Escape(view.Name)}(?!\w)"));
 
     private static string Shorten(string text) =>

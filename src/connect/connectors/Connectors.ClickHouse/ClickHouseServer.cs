@@ -45,7 +45,7 @@ internal sealed partial class ClickHouseServer : IDisposable
 
         // Only this setting makes the server read times with a zone. The user's settings come last, so they can
         // override it.
-        _settings = string.Concat(ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.ServerSettings)
+        _settings = string.Concat(ClickHouseSinkConnector.ParsePairs(config, ClickHouseSinkConnector.ServerSettings)
             .Prepend(KeyValuePair.Create("date_time_input_format", "best_effort"))
             .GroupBy(pair => pair.Key)
             .Select(group => $"&{Uri.EscapeDataString(group.Key)}={Uri.EscapeDataString(group.Last().Value)}"));

@@ -102,7 +102,7 @@ public sealed class ClickHouseSinkConnector : SinkConnector
         new(
         [
             .. new[] { TableMap, ServerSettings }.SelectMany(
-                name => ConfigChecks.ProblemsOf(name, () => PairsOf(config, name))),
+                name => ConfigChecks.CatchProblems(name, () => ParsePairs(config, name))),
         ]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -132,7 +132,7 @@ public sealed class ClickHouseSinkConnector : SinkConnector
     public override SinkTask CreateTask() => new ClickHouseSinkTask();
 
     /// <exception cref="ConfigException">The setting is not of the form name=value,name=value.</exception>
-    internal static IReadOnlyList<KeyValuePair<string, string>> PairsOf(ConfigValues config, string name)
+    internal static IReadOnlyList<KeyValuePair<string, string>> ParsePairs(ConfigValues config, string name)
     {
         var text = config.Find(name) ?? "";
         var pairs = new List<KeyValuePair<string, string>>();

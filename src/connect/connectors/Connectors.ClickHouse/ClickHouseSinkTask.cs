@@ -49,7 +49,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             _reportClamped = (column, sentence) => Context.ReportStatus($"times of {column}", sentence);
         }
 
-        foreach (var (topic, table) in ClickHouseSinkConnector.PairsOf(config, ClickHouseSinkConnector.TableMap))
+        foreach (var (topic, table) in ClickHouseSinkConnector.ParsePairs(config, ClickHouseSinkConnector.TableMap))
         {
             _tableNamesByTopic[topic] = table;
         }
@@ -264,7 +264,7 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
         var statement = TableCreator.BuildCreateStatement(
             name, value.Schema, hasModernTypes: await _server.HasSettingAsync(TokenSetting, cancellation));
         await _server.SendAsync(Encoding.UTF8.GetBytes(statement), "", cancellation);
-        _tables.Forget();
+        _tables.ClearCache();
         return await _tables.FindAsync(name, cancellation);
     }
 
@@ -285,10 +285,10 @@ internal sealed class ClickHouseSinkTask() : BatchSinkTask("server")
             var token = supportsToken ? $"&{TokenSetting}={CreateDeduplicationToken(rows)}" : "";
             await _server.SendAsync(statement.GetBuffer().AsMemory(0, (int)statement.Length), token, cancellation);
         }
-        catch (ClickHouseException e) when (e.IsAboutTables && !_hasRefreshedTables)
+        catch (ClickHouseException e) when (e.IsSchemaMismatch && !_hasRefreshedTables)
         {
             _hasRefreshedTables = true;
-            _tables.Forget();
+            _tables.ClearCache();
             throw new RetriableException($"The table {rows[0].Table} has changed: {e.Message}", e);
         }
         catch (Exception e)

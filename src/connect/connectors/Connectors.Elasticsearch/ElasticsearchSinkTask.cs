@@ -20,9 +20,9 @@ internal sealed partial class ElasticsearchSinkTask(
     private readonly CancellationTokenSource _ending = new();
     private readonly List<Task<IReadOnlyList<RejectedRecord>>> _requests = [];
     private readonly Dictionary<Task, int> _recordCountsByRequest = [];
-    private List<Operation> _waiting = [];
-    private long _waitingBytes;
-    private long _waitingSince;
+    private List<Operation> _batch = [];
+    private long _pendingBytes;
+    private long _batchStartedAt;
     private int _bufferedCount;
 
     private ISinkTaskContext _context = null!;
@@ -32,7 +32,7 @@ internal sealed partial class ElasticsearchSinkTask(
     private IndexCatalog _catalog = null!;
     private OperationFactory _factory = null!;
     private int _batchSize;
-    private long _batchBytes;
+    private long _maxBatchBytes;
     private int _maxRequests;
     private int _maxBuffered;
     private TimeSpan _linger;
@@ -51,7 +51,7 @@ internal sealed partial class ElasticsearchSinkTask(
         _factory = new OperationFactory(config, _targets.AreStreams);
         _batchSize = config.GetInt(SinkKeys.BatchSize);
         var bytes = config.GetLong(SinkKeys.BulkBytes);
-        _batchBytes = bytes >= 0 ? bytes : long.MaxValue;
+        _maxBatchBytes = bytes >= 0 ? bytes : long.MaxValue;
         // Send upserts one request at a time, because they have no versions that would keep them in order.
         var isUpsert = config.GetString(SinkKeys.WriteMethod)
             .Equals(SinkKeys.Upsert, StringComparison.OrdinalIgnoreCase);
@@ -79,9 +79,9 @@ internal sealed partial class ElasticsearchSinkTask(
         }
 
         // Send a partial batch now if its linger time would expire before the worker's next call.
-        if (_waiting.Count > 0
+        if (_batch.Count > 0
             && _requests.Count < _maxRequests
-            && time.GetElapsedTime(_waitingSince) + IdleCallInterval > _linger)
+            && time.GetElapsedTime(_batchStartedAt) + IdleCallInterval > _linger)
         {
             SendBatch();
         }
@@ -94,9 +94,9 @@ internal sealed partial class ElasticsearchSinkTask(
 
     public override async ValueTask FlushAsync(CancellationToken cancellation)
     {
-        while (_waiting.Count > 0 || _requests.Count > 0)
+        while (_batch.Count > 0 || _requests.Count > 0)
         {
-            if (_waiting.Count > 0 && _requests.Count < _maxRequests)
+            if (_batch.Count > 0 && _requests.Count < _maxRequests)
             {
                 SendBatch();
             }
@@ -109,10 +109,10 @@ internal sealed partial class ElasticsearchSinkTask(
     public override ValueTask CloseAsync(
         IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
     {
-        _bufferedCount -= _waiting.RemoveAll(
+        _bufferedCount -= _batch.RemoveAll(
             operation => partitions.Contains(
                 new SinkPartition(operation.Record.Origin.Topic, operation.Record.Origin.Partition)));
-        _waitingBytes = _waiting.Sum(operation => (long)operation.Lines.Length);
+        _pendingBytes = _batch.Sum(operation => (long)operation.Lines.Length);
         return ValueTask.CompletedTask;
     }
 
@@ -156,7 +156,7 @@ internal sealed partial class ElasticsearchSinkTask(
 
     private async ValueTask AddToBatchAsync(Operation operation, CancellationToken cancellation)
     {
-        if (_waiting.Count > 0 && _waitingBytes + operation.Lines.Length > _batchBytes)
+        if (_batch.Count > 0 && _pendingBytes + operation.Lines.Length > _maxBatchBytes)
         {
             await SendBatchWhenAllowedAsync(cancellation);
         }
@@ -166,15 +166,15 @@ internal sealed partial class ElasticsearchSinkTask(
             await CompleteNextRequestAsync(cancellation);
         }
 
-        if (_waiting.Count == 0)
+        if (_batch.Count == 0)
         {
-            _waitingSince = time.GetTimestamp();
+            _batchStartedAt = time.GetTimestamp();
         }
 
-        _waiting.Add(operation);
-        _waitingBytes += operation.Lines.Length;
+        _batch.Add(operation);
+        _pendingBytes += operation.Lines.Length;
         _bufferedCount++;
-        if (_waiting.Count >= _batchSize)
+        if (_batch.Count >= _batchSize)
         {
             await SendBatchWhenAllowedAsync(cancellation);
         }
@@ -192,9 +192,9 @@ internal sealed partial class ElasticsearchSinkTask(
 
     private void SendBatch()
     {
-        var operations = _waiting;
-        _waiting = [];
-        _waitingBytes = 0;
+        var operations = _batch;
+        _batch = [];
+        _pendingBytes = 0;
         var request = _sender.SendAsync(operations, _ending.Token);
         _requests.Add(request);
         _recordCountsByRequest.Add(request, operations.Count);

@@ -29,7 +29,7 @@ internal static class OpenSearchKeys
         SinkKeys.OnNull,
     ];
 
-    private static readonly Dictionary<string, string> OtherDefaults =
+    private static readonly Dictionary<string, string> DefaultOverrides =
         new() { [SinkKeys.FlushTimeout] = "10000", [SinkKeys.OnNull] = SinkKeys.Ignore };
 
     private static readonly Dictionary<string, string> ResourceTypes = new(StringComparer.OrdinalIgnoreCase)
@@ -154,6 +154,6 @@ internal static class OpenSearchKeys
     private static ConfigKey GetSharedKey(string name)
     {
         var key = SinkKeys.Definition.Find(name)!;
-        return OtherDefaults.TryGetValue(key.Name, out var value) ? key with { Default = value } : key;
+        return DefaultOverrides.TryGetValue(key.Name, out var value) ? key with { Default = value } : key;
     }
 }

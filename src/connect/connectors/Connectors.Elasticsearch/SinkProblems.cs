@@ -66,9 +66,9 @@ internal static class SinkProblems
                 hasTlsSettings && !HasValue(config, SinkKeys.Protocol, SinkKeys.Ssl),
                 SinkKeys.Protocol,
                 $"It must be {SinkKeys.Ssl} for the settings that begin with {SinkKeys.TlsPrefix}."),
-            .. ConfigChecks.ProblemsOf(
+            .. ConfigChecks.CatchProblems(
                 SinkKeys.ResourceMap, () => CheckTopics(config, Targets.ParseResourceMap(config))),
-            .. ConfigChecks.ProblemsOf(SinkKeys.Protocol, () => SearchServer.TlsOf(config)),
+            .. ConfigChecks.CatchProblems(SinkKeys.Protocol, () => SearchServer.CreateTlsOptions(config)),
         ];
     }
 

@@ -14,7 +14,7 @@ namespace Milena.Connectors.Firebird;
 /// </remarks>
 public sealed class FirebirdDatabaseDialect : DatabaseDialect
 {
-    private const int UnknownTable = 335544580;
+    private const int UnknownTableErrorCode = 335544580;
     private const int MaxPrecision = 18;
 
     /// <summary>
@@ -177,7 +177,7 @@ public sealed class FirebirdDatabaseDialect : DatabaseDialect
     /// <remarks>SQLSTATE class 22 is a data exception, and class 23 a constraint violation.</remarks>
     public override bool IsDataError(DbException error) => error is FbException { SQLSTATE: ['2', '2' or '3', ..] };
 
-    public override bool IsMissingTable(DbException error) => GetErrorCodes(error).Contains(UnknownTable);
+    public override bool IsMissingTable(DbException error) => GetErrorCodes(error).Contains(UnknownTableErrorCode);
 
     private static string FormatDecimalType(ColumnType type)
     {

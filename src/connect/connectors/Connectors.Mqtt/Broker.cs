@@ -21,9 +21,9 @@ internal sealed class Broker
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public Broker(ConfigValues config, string clientId, int task = 0)
     {
-        clientId = config.FindAny(MqttConfig.ClientId) ?? clientId;
+        clientId = config.FindWithAlias(MqttConfig.ClientId) ?? clientId;
         ClientId = task == 0 ? clientId : $"{clientId}-{task}";
-        var servers = config.FindAny(MqttConfig.Servers)
+        var servers = config.FindWithAlias(MqttConfig.Servers)
             ?? throw new ConfigException($"The required setting \"{MqttConfig.Servers}\" is missing.");
         foreach (var server in servers.Split(
             ',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
@@ -121,14 +121,14 @@ internal sealed class Broker
         };
         var tls = isSecure ? TlsFiles.Read(config, address.Host) : new MqttClientTlsOptions();
         var credentials = FindCredentials(config, address);
-        var isClean = config.IsSet(MqttConfig.CleanSession);
+        var isClean = config.IsEnabled(MqttConfig.CleanSession);
         var version = config.GetString(MqttConfig.Version) == "5" ? MqttProtocolVersion.V500 : MqttProtocolVersion.V311;
         IMqttClientChannelOptions channel =
             isWebSocket ? CreateWebSocketOptions(address, tls) : CreateTcpOptions(address, isSecure, tls);
 
         // In MQTT 5, a session ends with its connection unless an expiry interval is set.
         var sessionExpiry = !isClean && version == MqttProtocolVersion.V500 ? uint.MaxValue : 0;
-        var willTopic = config.FindAny(MqttConfig.WillTopic);
+        var willTopic = config.FindWithAlias(MqttConfig.WillTopic);
         var willPayload = willTopic is null ? null : Encoding.UTF8.GetBytes(config.Find(MqttConfig.WillMessage) ?? "");
         return new MqttClientOptions
         {
@@ -170,8 +170,8 @@ internal sealed class Broker
         var userInfo = address.UserInfo.Split(':', 2);
         var addressUser = userInfo[0].Length > 0 ? Uri.UnescapeDataString(userInfo[0]) : null;
         var addressPassword = userInfo.Length > 1 ? Uri.UnescapeDataString(userInfo[1]) : null;
-        var user = config.FindAny(MqttConfig.User) ?? addressUser;
-        var password = config.FindAny(MqttConfig.Secret) ?? addressPassword;
+        var user = config.FindWithAlias(MqttConfig.User) ?? addressUser;
+        var password = config.FindWithAlias(MqttConfig.Secret) ?? addressPassword;
         if (user is null)
         {
             return null;

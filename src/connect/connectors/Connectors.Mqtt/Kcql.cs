@@ -5,7 +5,7 @@ namespace Milena.Connectors.Mqtt;
 /// <summary>One statement of Stream Reactor's language: <c>INSERT INTO target SELECT * FROM source</c>.</summary>
 internal sealed partial record Kcql(string Target, string Source)
 {
-    private const string Shape = "INSERT INTO target SELECT * FROM source";
+    private const string ExpectedSyntax = "INSERT INTO target SELECT * FROM source";
 
     /// <param name="text">Statements with semicolons between them.</param>
     /// <exception cref="ConfigException">A statement has unsupported syntax.</exception>
@@ -18,7 +18,7 @@ internal sealed partial record Kcql(string Target, string Source)
             var match = Statement().Match(statement);
             if (!match.Success)
             {
-                throw new ConfigException(MqttConfig.Kcql, statement, $"A statement looks like {Shape}");
+                throw new ConfigException(MqttConfig.Kcql, statement, $"A statement looks like {ExpectedSyntax}");
             }
 
             if (match.Groups["rest"].Value is { Length: > 0 } rest)
@@ -33,7 +33,7 @@ internal sealed partial record Kcql(string Target, string Source)
 
         if (statements.Count <= 0)
         {
-            throw new ConfigException(MqttConfig.Kcql, text, $"A statement looks like {Shape}");
+            throw new ConfigException(MqttConfig.Kcql, text, $"A statement looks like {ExpectedSyntax}");
         }
 
         return statements;

@@ -166,7 +166,7 @@ internal static class MqttConfig
         };
 
     /// <summary>Reads a setting, preferring its Stream Reactor alias. Returns null if the value is missing or empty.</summary>
-    public static string? FindAny(this ConfigValues config, string name)
+    public static string? FindWithAlias(this ConfigValues config, string name)
     {
         if (StreamReactorNames.TryGetValue(name, out var alias) && config.Find(alias) is { Length: > 0 } aliasValue)
         {
@@ -177,19 +177,19 @@ internal static class MqttConfig
         return string.IsNullOrEmpty(value) ? null : value;
     }
 
-    public static bool IsSet(this ConfigValues config, string name) =>
-        config.FindAny(name) is { } text && bool.Parse(text);
+    public static bool IsEnabled(this ConfigValues config, string name) =>
+        config.FindWithAlias(name) is { } text && bool.Parse(text);
 
     /// <summary>Checks the settings that the source and the sink share.</summary>
     public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config) =>
         [
-            .. ConfigChecks.ProblemsOf(Servers, () => _ = new Broker(config, "check")),
-            .. ConfigChecks.ProblemsOf(Qos, () => GetQos(config)),
+            .. ConfigChecks.CatchProblems(Servers, () => _ = new Broker(config, "check")),
+            .. ConfigChecks.CatchProblems(Qos, () => GetQos(config)),
         ];
 
     public static int GetQos(ConfigValues config)
     {
-        var text = config.FindAny(Qos)!;
+        var text = config.FindWithAlias(Qos)!;
         if (text is not ("0" or "1" or "2"))
         {
             throw new ConfigException(Qos, text, "Value must be 0, 1 or 2");

@@ -18,14 +18,14 @@ internal static class TlsFiles
     public static MqttClientTlsOptions Read(ConfigValues config, string host)
     {
         X509Certificate2Collection? roots = null;
-        if (config.FindAny(MqttConfig.TrustStore) is { } path)
+        if (config.FindWithAlias(MqttConfig.TrustStore) is { } path)
         {
             roots = ReadConfiguredFile(
                 MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)));
         }
 
         DefaultMqttCertificatesProvider? clientCertificates = null;
-        if (config.FindAny(MqttConfig.KeyStore) is { } keyStore)
+        if (config.FindWithAlias(MqttConfig.KeyStore) is { } keyStore)
         {
             var certificate = ReadConfiguredFile(
                 MqttConfig.KeyStore, keyStore, () => ReadClientCertificate(keyStore, config));

@@ -5,7 +5,7 @@ namespace Milena.Connectors.MySql;
 public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig.Definition())
 {
     public override IEnumerable<string> OtherKeys =>
-        [.. base.OtherKeys, .. MySqlConfig.Missing, .. MySqlConfig.Ignored];
+        [.. base.OtherKeys, .. MySqlConfig.UnsupportedSettings, .. MySqlConfig.IgnoredSettings];
 
     public override SourceTask CreateTask() => new BinlogTask(name);
 
@@ -13,7 +13,7 @@ public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig
         MySqlConfig.FindProblems(config);
 
     private protected override IEnumerable<string> FindIgnored(ConfigValues config) =>
-        ChangeConfig.FindSet(config, MySqlConfig.Ignored);
+        ChangeConfig.FindEnabledSettings(config, MySqlConfig.IgnoredSettings);
 
     private protected override void CheckPosition(IReadOnlyDictionary<string, object?> offset) => Position.Read(offset);
 

@@ -21,11 +21,11 @@ internal static class MySqlConfig
     /// <summary>
     /// Unsupported Debezium settings that would change the records. They are rejected unless they are empty or false.
     /// </summary>
-    public static readonly string[] Missing =
+    public static readonly string[] UnsupportedSettings =
         ["database.whitelist", "database.blacklist", "gtid.source.includes", "gtid.source.excludes", "include.query"];
 
     /// <summary>Debezium's settings that are ignored and reported in the status.</summary>
-    public static readonly string[] Ignored =
+    public static readonly string[] IgnoredSettings =
     [
         "include.schema.changes",
         "schema.history.internal.kafka.topic",
@@ -58,19 +58,19 @@ internal static class MySqlConfig
             "A user with the privileges SELECT, REPLICATION SLAVE and REPLICATION CLIENT; on MySQL also RELOAD."),
         new(ServerId, ConfigType.Long, "The connector's id among the server's replicas, which no other may have. Left out, it is a random one.")
         {
-            Importance = ConfigImportance.High, Group = ChangeConfig.Connection,
+            Importance = ConfigImportance.High, Group = ChangeConfig.ConnectionGroup,
             FindProblem = FindServerIdProblem,
         },
         new(ConnectTimeout, ConfigType.Int, "How long connecting and logging in may take.")
         {
             Default = "30000",
             Importance = ConfigImportance.Low,
-            Group = ChangeConfig.Connection,
+            Group = ChangeConfig.ConnectionGroup,
             FindProblem = ConfigChecks.AtLeast(1)
         },
         new(SslMode, ConfigType.String, "Whether the connection is encrypted, and whether the server's certificate is checked.")
         {
-            Default = "preferred", Group = ChangeConfig.Connection,
+            Default = "preferred", Group = ChangeConfig.ConnectionGroup,
             AllowedValues =
             [
                 "disabled", "preferred", "required", "verify_ca", "verify_identity", "disable", "trust", "verify-ca",
@@ -79,41 +79,41 @@ internal static class MySqlConfig
         },
         new(TrustStore, ConfigType.String, "A PEM or PKCS #12 file with the certificates that the server's may be signed with.")
         {
-            IsPath = true, Group = ChangeConfig.Connection
+            IsPath = true, Group = ChangeConfig.ConnectionGroup
         },
-        new(TrustSecret, ConfigType.Password, "The password of that file.") { Group = ChangeConfig.Connection },
+        new(TrustSecret, ConfigType.Password, "The password of that file.") { Group = ChangeConfig.ConnectionGroup },
         new(KeyStore, ConfigType.String, "A PKCS #12 file with the client's certificate and private key.")
         {
-            IsPath = true, Group = ChangeConfig.Connection
+            IsPath = true, Group = ChangeConfig.ConnectionGroup
         },
-        new(KeySecret, ConfigType.Password, "The password of that file.") { Group = ChangeConfig.Connection },
-        ChangeConfig.List(
+        new(KeySecret, ConfigType.Password, "The password of that file.") { Group = ChangeConfig.ConnectionGroup },
+        ChangeConfig.DefinePatternList(
             DatabaseInclude,
             "Regular expressions for the databases to read. Left out, all are, but for the server's own."),
-        ChangeConfig.List(DatabaseExclude, "Regular expressions for the databases to leave out."),
+        ChangeConfig.DefinePatternList(DatabaseExclude, "Regular expressions for the databases to leave out."),
         .. ChangeConfig.TableKeys("DATABASE.TABLE").Select(RestrictSnapshotModes),
         new(Locking, ConfigType.String, "Whether writers of MySQL wait for a moment when a snapshot begins. With none, some changes may come twice.")
         {
-            Default = "minimal", Group = ChangeConfig.Tables, AllowedValues = ["minimal", "none"]
+            Default = "minimal", Group = ChangeConfig.TablesGroup, AllowedValues = ["minimal", "none"]
         },
         new(LockTimeout, ConfigType.Int, "How long that lock is waited for, before another try.")
         {
             Default = "10000",
             Importance = ConfigImportance.Low,
-            Group = ChangeConfig.Tables,
+            Group = ChangeConfig.TablesGroup,
             FindProblem = ConfigChecks.AtLeast(1)
         },
         .. ChangeConfig.RecordKeys("adaptive_time_microseconds", "connect", "isostring"),
         new(Unsigned, ConfigType.String, "What becomes of BIGINT UNSIGNED: an int64, which holds only half of its values, or a decimal.")
         {
-            Default = "long", Group = ChangeConfig.Records, AllowedValues = ["long", "precise"]
+            Default = "long", Group = ChangeConfig.RecordsGroup, AllowedValues = ["long", "precise"]
         },
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
         [
             .. ChangeConfig.FindProblems(config, DatabaseInclude, DatabaseExclude),
-            .. ChangeConfig.Reject(config, Missing),
+            .. ChangeConfig.Reject(config, UnsupportedSettings),
         ];
 
     private static string? FindServerIdProblem(object value) =>

@@ -13,15 +13,15 @@ internal sealed class MySqlSettings(ConfigValues config, string connector)
 
     public uint ServerId { get; } = ReadOrGenerateServerId(config);
 
-    public bool Locks { get; } = ReadLowerCase(config, MySqlConfig.Locking) != "none";
+    public bool LocksForSnapshot { get; } = ReadLowerCase(config, MySqlConfig.Locking) != "none";
 
-    public int LockSeconds { get; } = (int)Math.Ceiling(config.GetMs(MySqlConfig.LockTimeout).TotalSeconds);
+    public int LockTimeoutSeconds { get; } = (int)Math.Ceiling(config.GetMs(MySqlConfig.LockTimeout).TotalSeconds);
 
     public bool HasPreciseUnsigned { get; } = ReadLowerCase(config, MySqlConfig.Unsigned) == "precise";
 
     public bool IsCaptured(TableName table) =>
         table.Database is not ("mysql" or "sys" or "information_schema" or "performance_schema")
-        && HasTable(table.Database, table.Name);
+        && IsTableIncluded(table.Database, table.Name);
 
     private static uint ReadOrGenerateServerId(ConfigValues config)
     {

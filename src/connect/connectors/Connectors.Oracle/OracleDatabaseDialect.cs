@@ -13,7 +13,7 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     private const int NoSuchTable = 942;
 
     /// <summary>The scale used for a NUMBER without a declared scale. Confluent's connector uses the same value.</summary>
-    private const int FreeScale = 127;
+    private const int UndeclaredScale = 127;
 
     /// <summary>A FLOAT is a decimal number, but declares its precision in bits.</summary>
     private const double DigitsPerBit = 0.30103;
@@ -235,12 +235,12 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 
     private static ColumnType ClassifyNumber(TypeName type)
     {
-        if (type is { First: { } precision, Second: { } scale } && scale is > -FreeScale and < FreeScale)
+        if (type is { First: { } precision, Second: { } scale } && scale is > -UndeclaredScale and < UndeclaredScale)
         {
             return new ColumnType(ColumnKind.Decimal, precision, scale);
         }
 
-        return new ColumnType(ColumnKind.Decimal, 0, FreeScale);
+        return new ColumnType(ColumnKind.Decimal, 0, UndeclaredScale);
     }
 
     /// <exception cref="DataException">Oracle would silently round the number.</exception>

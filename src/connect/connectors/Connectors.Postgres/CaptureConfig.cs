@@ -16,11 +16,11 @@ internal static class CaptureConfig
     public const string DropSlot = "slot.drop.on.stop";
     public const string Publication = "publication.name";
     public const string CreatePublication = "publication.autocreate.mode";
-    public const string ThroughRoot = "publish.via.partition.root";
+    public const string PublishViaPartitionRoot = "publish.via.partition.root";
     public const string SchemaInclude = "schema.include.list";
     public const string SchemaExclude = "schema.exclude.list";
     public const string Intervals = "interval.handling.mode";
-    public const string Unavailable = "unavailable.value.placeholder";
+    public const string UnavailablePlaceholder = "unavailable.value.placeholder";
     public const string StatusIntervalMs = "status.update.interval.ms";
 
     private const string Replication = "Replication";
@@ -30,7 +30,7 @@ internal static class CaptureConfig
     /// Debezium's settings that are ignored and reported in the status. Its other settings concern only its own queues
     /// and threads.
     /// </summary>
-    public static IReadOnlyList<string> WithoutEffect { get; } =
+    public static IReadOnlyList<string> IgnoredSettings { get; } =
     [
         "signal.data.collection",
         "signal.enabled.channels",
@@ -54,28 +54,28 @@ internal static class CaptureConfig
         .. ChangeConfig.ConnectionKeys("5432", "A user with the privilege REPLICATION, who may read the tables."),
         new(Database, ConfigType.String, "The database whose changes are read.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, Group = ChangeConfig.Connection
+            IsRequired = true, Importance = ConfigImportance.High, Group = ChangeConfig.ConnectionGroup
         },
         new(SslMode, ConfigType.String, "Whether the connection is encrypted, and whether the server's certificate is checked.")
         {
-            Default = "prefer", Group = ChangeConfig.Connection,
+            Default = "prefer", Group = ChangeConfig.ConnectionGroup,
             AllowedValues = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"],
         },
         new(SslRoot, ConfigType.String, "A PEM file with the certificates that the server's may be signed with.")
         {
-            IsPath = true, Group = ChangeConfig.Connection
+            IsPath = true, Group = ChangeConfig.ConnectionGroup
         },
         new(SslCertificate, ConfigType.String, "A PEM file with the client's certificate.")
         {
             IsPath = true,
-            Group = ChangeConfig.Connection,
+            Group = ChangeConfig.ConnectionGroup,
         },
         new(SslKey, ConfigType.String, "A PEM file with its private key.")
         {
             IsPath = true,
-            Group = ChangeConfig.Connection,
+            Group = ChangeConfig.ConnectionGroup,
         },
-        new(SslSecret, ConfigType.Password, "The password of the private key.") { Group = ChangeConfig.Connection },
+        new(SslSecret, ConfigType.Password, "The password of the private key.") { Group = ChangeConfig.ConnectionGroup },
         new(Plugin, ConfigType.String, "How the server decodes its log.")
         {
             Default = "pgoutput", Group = Replication,
@@ -106,7 +106,7 @@ internal static class CaptureConfig
             Group = Replication,
             AllowedValues = ["all_tables", "filtered", "no_tables", "disabled"],
         },
-        new(ThroughRoot, ConfigType.Boolean, "Whether a publication that is created names the partitioned table in place of its partitions.")
+        new(PublishViaPartitionRoot, ConfigType.Boolean, "Whether a publication that is created names the partitioned table in place of its partitions.")
         {
             Default = "false", Group = Replication
         },
@@ -117,17 +117,17 @@ internal static class CaptureConfig
             Importance = ConfigImportance.Low,
             FindProblem = ConfigChecks.AtLeast(1)
         },
-        ChangeConfig.List(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
-        ChangeConfig.List(SchemaExclude, "Regular expressions for the schemas to leave out."),
+        ChangeConfig.DefinePatternList(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
+        ChangeConfig.DefinePatternList(SchemaExclude, "Regular expressions for the schemas to leave out."),
         .. ChangeConfig.TableKeys("SCHEMA.TABLE"),
         .. ChangeConfig.RecordKeys("adaptive", "adaptive_time_microseconds", "connect", "isostring"),
         new(Intervals, ConfigType.String, "What becomes of INTERVAL: microseconds, with months of 30.4375 days, or texts such as P1Y2M3DT4H5M6.7S.")
         {
-            Default = "numeric", Group = ChangeConfig.Records, AllowedValues = ["numeric", "string"]
+            Default = "numeric", Group = ChangeConfig.RecordsGroup, AllowedValues = ["numeric", "string"]
         },
-        new(Unavailable, ConfigType.String, "Stands for a large value that an update has not changed, because the server does not send it.")
+        new(UnavailablePlaceholder, ConfigType.String, "Stands for a large value that an update has not changed, because the server does not send it.")
         {
-            Default = "__debezium_unavailable_value", Group = ChangeConfig.Records
+            Default = "__debezium_unavailable_value", Group = ChangeConfig.RecordsGroup
         },
     ];
 

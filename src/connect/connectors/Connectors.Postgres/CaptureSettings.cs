@@ -14,11 +14,11 @@ internal sealed class CaptureSettings(ConfigValues config)
 
     public string CreatePublication { get; } = ReadLowerCase(config, CaptureConfig.CreatePublication);
 
-    public bool PublishesThroughRoot { get; } = config.GetBoolean(CaptureConfig.ThroughRoot);
+    public bool PublishesThroughRoot { get; } = config.GetBoolean(CaptureConfig.PublishViaPartitionRoot);
 
     public bool HasNumericIntervals { get; } = ReadLowerCase(config, CaptureConfig.Intervals) == "numeric";
 
-    public string Unavailable { get; } = config.GetString(CaptureConfig.Unavailable);
+    public string UnavailablePlaceholder { get; } = config.GetString(CaptureConfig.UnavailablePlaceholder);
 
     public TimeSpan StatusInterval { get; } = config.GetMs(CaptureConfig.StatusIntervalMs);
 

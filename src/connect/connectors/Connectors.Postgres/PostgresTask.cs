@@ -9,14 +9,14 @@ namespace Milena.Connectors.Postgres;
 /// </summary>
 internal sealed partial class PostgresTask : ChangeTask
 {
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DropSlotTimeout = TimeSpan.FromSeconds(3);
 
     private ISourceTaskContext _context = null!;
     private CaptureSettings _settings = null!;
     private ChangeSource? _source;
 
     protected override TimeSpan StoreInterval =>
-        _settings.StatusInterval < StoreEvery ? _settings.StatusInterval : StoreEvery;
+        _settings.StatusInterval < MinStoreInterval ? _settings.StatusInterval : MinStoreInterval;
 
     public override async Task StartAsync(
         ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
@@ -57,7 +57,7 @@ internal sealed partial class PostgresTask : ChangeTask
         await base.DisposeAsync();
         if (_source is not null && _settings.DropsSlot && !_context.IsPreview)
         {
-            using var timeout = new CancellationTokenSource(EndTimeout);
+            using var timeout = new CancellationTokenSource(DropSlotTimeout);
             await DropSlotAsync(timeout.Token);
         }
     }

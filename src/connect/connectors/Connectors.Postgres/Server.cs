@@ -40,7 +40,7 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
     }.ConnectionString;
 
     /// <summary>The host, port and database, for messages.</summary>
-    public string Where { get; } =
+    public string DisplayName { get; } =
         $"{config.GetString(ChangeConfig.Host)}:{config.GetInt(ChangeConfig.Port)}/{config.GetString(CaptureConfig.Database)}";
 
     public async Task<NpgsqlConnection> OpenAsync(CancellationToken cancellation)
@@ -96,10 +96,10 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
         var isBrokenStream = wasConnected && error is not PostgresException;
         if (IsTransient(error) || isBrokenStream)
         {
-            return new RetriableException($"{Where} cannot be read: {reason}", error);
+            return new RetriableException($"{DisplayName} cannot be read: {reason}", error);
         }
 
-        return new ConnectException($"{Where} refuses: {reason}", error);
+        return new ConnectException($"{DisplayName} refuses: {reason}", error);
     }
 
     /// <summary>

@@ -27,7 +27,7 @@ public abstract class BucketSinkConnector : SinkConnector
 
     public override ConfigDefinition Config { get; }
 
-    public override IEnumerable<string> OtherKeys => [.. SinkConfig.WithoutEffect, .. _kind.WithoutEffect];
+    public override IEnumerable<string> OtherKeys => [.. SinkConfig.IgnoredSettings, .. _kind.WithoutEffect];
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation) =>

@@ -27,7 +27,7 @@ internal sealed record CompletionRules(
     }
 
     public DateTimeOffset GetNextScheduledTime(DateTimeOffset now) =>
-        Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.NextPeriod(now, Schedule);
+        Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.GetPeriodEnd(now, Schedule);
 
     private static TimeSpan ToPeriod(long ms) =>
         ms > 0 && ms < TimeSpan.MaxValue.TotalMilliseconds ? TimeSpan.FromMilliseconds(ms) : TimeSpan.MaxValue;

@@ -9,18 +9,18 @@ internal sealed class NullRules(ConfigValues config)
     /// Whether skipped records are reported. Never with <c>errors.tolerance=none</c>, where a report would end the
     /// task.
     /// </summary>
-    private readonly bool _reports = config.GetBoolean(SinkConfig.ReportNulls)
+    private readonly bool _reportsSkippedRecords = config.GetBoolean(SinkConfig.ReportNulls)
         && "all".Equals(config.Settings.GetValueOrDefault("errors.tolerance"), StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether the keys of tombstones are written.</summary>
-    public bool AreWritten => _behaviour == "write";
+    public bool WritesTombstones => _behaviour == "write";
 
     public string Folder { get; } = config.GetString(SinkConfig.TombstoneFolder);
 
     public ValueTask SkipOrRejectAsync(SinkRecord record, ISinkTaskContext context, CancellationToken cancellation)
     {
         var isError = _behaviour == "fail";
-        if (!isError && !_reports)
+        if (!isError && !_reportsSkippedRecords)
         {
             return ValueTask.CompletedTask;
         }

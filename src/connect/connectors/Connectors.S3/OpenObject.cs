@@ -82,7 +82,7 @@ internal sealed class OpenObject(
             var key = name + part.Definition.Ending;
             if (mayBeLeft)
             {
-                await store.RemovePartsAsync(key, cancellation);
+                await store.AbortIncompleteUploadsAsync(key, cancellation);
             }
 
             await using (var upload = store.Upload(key, part.Staged.Length))

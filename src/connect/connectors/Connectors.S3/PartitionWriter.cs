@@ -13,12 +13,12 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     private const int MaxConcurrency = 16;
 
     /// <summary>Larger objects are sent one at a time, because each upload needs memory.</summary>
-    private const long SmallBytes = 1024 * 1024;
+    private const long MaxSmallObjectBytes = 1024 * 1024;
 
     private readonly Dictionary<string, OpenObject> _openObjects = [];
     private readonly ArrayBufferWriter<byte> _scratch = new();
     private readonly CompletionRules _rules = sink.Rules;
-    private readonly PartitionFeed? _feed = sink.Tables is { } tables ? new(tables) : null;
+    private readonly PartitionFeed? _icebergFeed = sink.Tables is { } tables ? new(tables) : null;
     private string? _lastFolder;
     private DateTimeOffset _startedAt;
     private DateTimeOffset _scheduledRotation;
@@ -37,7 +37,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     private bool _mayHaveOrphanedParts = true;
 
     /// <summary>The offset from which records must be read again after a crash; null if all are in the store.</summary>
-    public long? FirstWaiting => _openObjects.Count > 0 ? _firstOffset : null;
+    public long? FirstUnstoredOffset => _openObjects.Count > 0 ? _firstOffset : null;
 
     /// <param name="isAgain">Whether this is a retry, so that the task may already have the record.</param>
     /// <exception cref="RetriableException">The store is unavailable. The record must be delivered again.</exception>
@@ -59,14 +59,14 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
             await CompleteOpenObjectsAsync(cancellation);
         }
 
-        var hasRepeatableNames = _feed is null && sink.IsRepeatable;
+        var hasRepeatableNames = _icebergFeed is null && sink.IsRepeatable;
         if (_openObjects.Count > 0 && hasRepeatableNames && IsAfterFork(record))
         {
             _endsAtFork = true;
             await CompleteOpenObjectsAsync(cancellation);
         }
 
-        var isInTable = _feed is not null && await _feed.IsAlreadyInTableAsync(record, cancellation);
+        var isInTable = _icebergFeed is not null && await _icebergFeed.IsAlreadyInTableAsync(record, cancellation);
         if (!isInTable && await FindPlaceAsync(record, now, cancellation) is { } place)
         {
             await AppendToObjectAsync(record, place, now, cancellation);
@@ -113,7 +113,7 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
     {
         try
         {
-            if (record.Value is null && !sink.Nulls.AreWritten)
+            if (record.Value is null && !sink.Nulls.WritesTombstones)
             {
                 await sink.Nulls.SkipOrRejectAsync(record, sink.Context, cancellation);
                 return null;
@@ -223,25 +223,25 @@ internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
         _isCompleting = true;
         try
         {
-            if (_feed is not null)
+            if (_icebergFeed is not null)
             {
-                await _feed.AddColumnsAsync(_openObjects.Values, cancellation);
+                await _icebergFeed.AddColumnsAsync(_openObjects.Values, cancellation);
             }
 
-            foreach (var group in _openObjects.Values.Where(openObject => openObject.Bytes <= SmallBytes)
+            foreach (var group in _openObjects.Values.Where(openObject => openObject.Bytes <= MaxSmallObjectBytes)
                 .Chunk(MaxConcurrency))
             {
                 await Task.WhenAll(group.Select(openObject => StoreAsync(openObject, cancellation)));
             }
 
-            foreach (var openObject in _openObjects.Values.Where(candidate => candidate.Bytes > SmallBytes))
+            foreach (var openObject in _openObjects.Values.Where(candidate => candidate.Bytes > MaxSmallObjectBytes))
             {
                 await StoreAsync(openObject, cancellation);
             }
 
-            if (_feed is not null)
+            if (_icebergFeed is not null)
             {
-                await _feed.CommitAsync(_openObjects.Values, cancellation);
+                await _icebergFeed.CommitAsync(_openObjects.Values, cancellation);
             }
         }
         catch

@@ -8,8 +8,8 @@ namespace Milena.Connectors.S3;
 /// </summary>
 internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
 {
-    private const string Subject = "store";
-    private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(10);
+    private const string StatusKey = "store";
+    private static readonly TimeSpan SlowWriteThreshold = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<SinkPartition, PartitionWriter> _writers = [];
     private SinkDependencies? _dependencies;
@@ -38,14 +38,14 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
             }
 
             _isWaiting = true;
-            _context.ReportStatus(Subject, message);
+            _context.ReportStatus(StatusKey, message);
             throw new RetriableException(message, e);
         }
 
         if (_isWaiting)
         {
             _isWaiting = false;
-            _context.ReportStatus(Subject, null);
+            _context.ReportStatus(StatusKey, null);
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
         var committable = new Dictionary<SinkPartition, long>();
         foreach (var (partition, offset) in next)
         {
-            var firstUnstored = _writers.GetValueOrDefault(partition)?.FirstWaiting ?? long.MaxValue;
+            var firstUnstored = _writers.GetValueOrDefault(partition)?.FirstUnstoredOffset ?? long.MaxValue;
             committable.Add(partition, Math.Min(offset, firstUnstored));
         }
 
@@ -111,12 +111,12 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
         if (!writing.IsCompleted)
         {
             using var done = new CancellationTokenSource();
-            if (await Task.WhenAny(writing, Task.Delay(SlowAfter, time, done.Token)) != writing)
+            if (await Task.WhenAny(writing, Task.Delay(SlowWriteThreshold, time, done.Token)) != writing)
             {
                 _isWaiting = true;
                 _context.ReportFailure(
-                    Subject,
-                    $"{_dependencies!.Store.Where} is slow: objects have been on their way for more than {SlowAfter.TotalSeconds} s.");
+                    StatusKey,
+                    $"{_dependencies!.Store.DisplayName} is slow: objects have been on their way for more than {SlowWriteThreshold.TotalSeconds} s.");
             }
 
             await done.CancelAsync();

@@ -36,7 +36,7 @@ internal sealed class Session(SqlConnection connection) : ISession
             if (e is NotSupportedException)
             {
                 throw new ConnectException(
-                    $"SQL Server's driver cannot run here: {e.Message} {SqlServerErrors.Needs}", e);
+                    $"SQL Server's driver cannot run here: {e.Message} {SqlServerErrors.GlobalizationAdvice}", e);
             }
 
             throw;

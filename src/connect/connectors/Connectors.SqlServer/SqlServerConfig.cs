@@ -11,13 +11,13 @@ internal static class SqlServerConfig
     public const string SchemaExclude = "schema.exclude.list";
     public const string Isolation = "snapshot.isolation.mode";
     public const string PollIntervalMs = "poll.interval.ms";
-    public const string Unavailable = "unavailable.value.placeholder";
+    public const string UnavailablePlaceholder = "unavailable.value.placeholder";
 
     public const string Encrypt = "encrypt";
-    public const string Trust = "trustServerCertificate";
+    public const string TrustServerCertificate = "trustServerCertificate";
     public const string CertificateHost = "hostNameInCertificate";
     public const string Intent = "applicationIntent";
-    public const string Subnets = "multiSubnetFailover";
+    public const string MultiSubnetFailover = "multiSubnetFailover";
 
     /// <summary>Debezium hands settings with either prefix to its driver.</summary>
     private static readonly string[] DriverPrefixes = ["driver.", "database."];
@@ -28,13 +28,13 @@ internal static class SqlServerConfig
         {
             AllowedValues = ["true", "false", "strict"],
         },
-        new(Trust, ConfigType.Boolean, "Whether any certificate of the server is accepted. Left out, the machine must trust it."),
+        new(TrustServerCertificate, ConfigType.Boolean, "Whether any certificate of the server is accepted. Left out, the machine must trust it."),
         new(CertificateHost, ConfigType.String, "The name in the server's certificate, if it is not that of the host."),
         new(Intent, ConfigType.String, "ReadOnly reads a secondary replica of an availability group.")
         {
             AllowedValues = ["ReadWrite", "ReadOnly"],
         },
-        new(Subnets, ConfigType.Boolean, "Whether all addresses of the host are tried at once."),
+        new(MultiSubnetFailover, ConfigType.Boolean, "Whether all addresses of the host are tried at once."),
     ];
 
     /// <summary>
@@ -75,33 +75,33 @@ internal static class SqlServerConfig
             "1433", "A user who may read the tables and the schema cdc, as the role db_datareader may."),
         new(Databases, ConfigType.List, "The databases whose changes are read. Each needs a task.")
         {
-            IsRequired = true, Importance = ConfigImportance.High, Group = ChangeConfig.Connection
+            IsRequired = true, Importance = ConfigImportance.High, Group = ChangeConfig.ConnectionGroup
         },
         new(Instance, ConfigType.String, "The server's named instance. Its port is asked for, unless one is set.")
         {
-            Group = ChangeConfig.Connection
+            Group = ChangeConfig.ConnectionGroup
         },
         .. DriverPrefixes.SelectMany(prefix => DriverKeys.Select(key => AddDriverPrefix(key, prefix))),
-        ChangeConfig.List(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
-        ChangeConfig.List(SchemaExclude, "Regular expressions for the schemas to leave out."),
+        ChangeConfig.DefinePatternList(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
+        ChangeConfig.DefinePatternList(SchemaExclude, "Regular expressions for the schemas to leave out."),
         .. ChangeConfig.TableKeys("SCHEMA.TABLE").Select(RestrictSnapshotModes),
         new(Isolation, ConfigType.String, "How a snapshot reads a table. With repeatable_read, writers wait until the table has been read.")
         {
             Default = "repeatable_read",
-            Group = ChangeConfig.Tables,
+            Group = ChangeConfig.TablesGroup,
             AllowedValues = ["repeatable_read", "read_committed", "snapshot"]
         },
         new(PollIntervalMs, ConfigType.Int, "How often the server is asked for new changes.")
         {
             Default = "500",
             Importance = ConfigImportance.Low,
-            Group = ChangeConfig.Tables,
+            Group = ChangeConfig.TablesGroup,
             FindProblem = ConfigChecks.AtLeast(1)
         },
         .. ChangeConfig.RecordKeys("adaptive", "adaptive_time_microseconds", "connect", "isostring"),
-        new(Unavailable, ConfigType.String, "Stands for the old value of a text, ntext or image column, which the server does not keep.")
+        new(UnavailablePlaceholder, ConfigType.String, "Stands for the old value of a text, ntext or image column, which the server does not keep.")
         {
-            Default = "__debezium_unavailable_value", Group = ChangeConfig.Records
+            Default = "__debezium_unavailable_value", Group = ChangeConfig.RecordsGroup
         },
     ];
 
@@ -110,7 +110,7 @@ internal static class SqlServerConfig
 
     public static IEnumerable<string> FindIgnored(ConfigValues config) =>
     [
-        .. ChangeConfig.FindSet(config, IgnoredKeys),
+        .. ChangeConfig.FindEnabledSettings(config, IgnoredKeys),
         .. config.Settings.Keys.Where(IsUnknownDriverKey),
     ];
 
@@ -132,7 +132,7 @@ internal static class SqlServerConfig
     private static ConfigKey AddDriverPrefix(ConfigKey key, string prefix) => key with
     {
         Name = prefix + key.Name,
-        Group = ChangeConfig.Connection,
+        Group = ChangeConfig.ConnectionGroup,
         IsVisible = config => prefix == DriverPrefixes[0] || config.Find(prefix + key.Name) is not null,
     };
 

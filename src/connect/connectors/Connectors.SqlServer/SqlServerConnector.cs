@@ -20,7 +20,7 @@ public sealed class SqlServerConnector : ChangeConnector
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(
         int max, CancellationToken cancellation)
     {
-        var databases = Started.GetList(SqlServerConfig.Databases);
+        var databases = StartedConfig.GetList(SqlServerConfig.Databases);
         if (databases.Count > max)
         {
             throw new ConfigException(
@@ -30,7 +30,7 @@ public sealed class SqlServerConnector : ChangeConnector
         return new(
         [
             .. databases.Select(
-                name => new Dictionary<string, string?>(Started.Settings) { [SqlServerConfig.Databases] = name }),
+                name => new Dictionary<string, string?>(StartedConfig.Settings) { [SqlServerConfig.Databases] = name }),
         ]);
     }
 

@@ -11,7 +11,7 @@ internal sealed class SqlServerSettings : ChangeSettings
         NamedDatabase = config.GetList(SqlServerConfig.Databases)[0];
         Isolation = config.GetString(SqlServerConfig.Isolation).ToUpperInvariant().Replace('_', ' ');
         PollInterval = config.GetMs(SqlServerConfig.PollIntervalMs);
-        Unavailable = config.GetString(SqlServerConfig.Unavailable);
+        UnavailablePlaceholder = config.GetString(SqlServerConfig.UnavailablePlaceholder);
         var isReadOnly = HasDriverSetting(SqlServerConfig.Intent, "ReadOnly");
         Connection = new SqlConnectionStringBuilder
         {
@@ -21,10 +21,10 @@ internal sealed class SqlServerSettings : ChangeSettings
             Password = config.Find(ChangeConfig.Secret) ?? "",
             Encrypt = SqlConnectionEncryptOption.Parse(
                 SqlServerConfig.FindForDriver(config, SqlServerConfig.Encrypt) ?? "true"),
-            TrustServerCertificate = HasDriverSetting(SqlServerConfig.Trust, "true"),
+            TrustServerCertificate = HasDriverSetting(SqlServerConfig.TrustServerCertificate, "true"),
             HostNameInCertificate = SqlServerConfig.FindForDriver(config, SqlServerConfig.CertificateHost) ?? "",
             ApplicationIntent = isReadOnly ? ApplicationIntent.ReadOnly : ApplicationIntent.ReadWrite,
-            MultiSubnetFailover = HasDriverSetting(SqlServerConfig.Subnets, "true"),
+            MultiSubnetFailover = HasDriverSetting(SqlServerConfig.MultiSubnetFailover, "true"),
             ApplicationName = "Milena",
             Pooling = false,
             CommandTimeout = 0,
@@ -43,7 +43,7 @@ internal sealed class SqlServerSettings : ChangeSettings
 
     public TimeSpan PollInterval { get; }
 
-    public string Unavailable { get; }
+    public string UnavailablePlaceholder { get; }
 
     private static string BuildDataSource(ConfigValues config)
     {

@@ -18,8 +18,8 @@ public sealed class SyslogSourceConnector : SourceConnector
     internal const string Address = "syslog.listen.address";
     internal const string Topic = "topic";
     internal const string Zone = "syslog.time.zone";
-    private const string Chain = "syslog.ssl.cert.chain.path";
-    private const string Key = "syslog.ssl.key.path";
+    private const string CertificateChainPath = "syslog.ssl.cert.chain.path";
+    private const string PrivateKeyPath = "syslog.ssl.key.path";
     private const string KeySecret = "syslog.ssl.key.password";
     private const string OldTopic = "topic.prefix";
     private const string ReverseDns = "syslog.reverse.dns.remote.ip";
@@ -60,11 +60,11 @@ public sealed class SyslogSourceConnector : SourceConnector
             Group = "Messages",
             FindProblem = FindZoneProblem
         },
-        new(Chain, ConfigType.String, "For TCPSSL: a PEM file with the certificate and those that it is signed with.")
+        new(CertificateChainPath, ConfigType.String, "For TCPSSL: a PEM file with the certificate and those that it is signed with.")
         {
             IsPath = true, Group = "TLS"
         },
-        new(Key, ConfigType.String, "For TCPSSL: a PEM file with the private key.") { IsPath = true, Group = "TLS" },
+        new(PrivateKeyPath, ConfigType.String, "For TCPSSL: a PEM file with the private key.") { IsPath = true, Group = "TLS" },
         new(KeySecret, ConfigType.Password, "The password of the private key.") { Group = "TLS" },
         new(ReverseDns, ConfigType.Boolean, "Not supported: remoteAddress has the address of the sender.")
         {
@@ -74,7 +74,7 @@ public sealed class SyslogSourceConnector : SourceConnector
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation) =>
-        new(ConfigChecks.ProblemsOf(Chain, () => ReadTlsOptions(config)));
+        new(ConfigChecks.CatchProblems(CertificateChainPath, () => ReadTlsOptions(config)));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
@@ -123,11 +123,11 @@ public sealed class SyslogSourceConnector : SourceConnector
             return null;
         }
 
-        var chain = config.Find(Chain);
-        var key = config.Find(Key);
+        var chain = config.Find(CertificateChainPath);
+        var key = config.Find(PrivateKeyPath);
         if (chain is null || key is null)
         {
-            throw new ConfigException($"{Protocol}=TCPSSL needs {Chain} and {Key}.");
+            throw new ConfigException($"{Protocol}=TCPSSL needs {CertificateChainPath} and {PrivateKeyPath}.");
         }
 
         try
@@ -148,7 +148,7 @@ public sealed class SyslogSourceConnector : SourceConnector
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new ConfigException(Chain, chain, e.Message);
+            throw new ConfigException(CertificateChainPath, chain, e.Message);
         }
     }
 

@@ -11,7 +11,7 @@ internal sealed class SyslogSourceTask : SourceTask
 {
     private const int MaxRecords = 2000;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly Dictionary<string, object?> NoOffset = [];
 
     private readonly ReceivedMessages _messages = new();
@@ -39,11 +39,11 @@ internal sealed class SyslogSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var messages = await _messages.TakeAsync(MaxRecords, Timeout, cancellation);
+        var messages = await _messages.TakeAsync(MaxRecords, PollTimeout, cancellation);
         _listener!.ReportDroppedDatagrams();
         if (messages.Count == 0)
         {
-            await _listener.CheckAsync();
+            await _listener.ThrowIfFailedAsync();
         }
 
         return [.. messages.Select(CreateRecord)];

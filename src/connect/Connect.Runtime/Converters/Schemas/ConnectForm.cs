@@ -175,7 +175,7 @@ internal sealed class ConnectForm(TypeRules rules) : ValueForm(rules)
                 ticks = (int)(time.Ticks % TimeSpan.TicksPerMillisecond);
                 return DataKind.Time;
             case DateTime moment:
-                number = LogicalValues.MillisecondsOf(moment);
+                number = LogicalValues.ToUnixMilliseconds(moment);
                 ticks = (int)(moment.Ticks % TimeSpan.TicksPerMillisecond);
                 return DataKind.Timestamp;
             case FarTime far:

@@ -42,7 +42,7 @@ internal sealed class RegistrySettings
                     BasicAuth = NullIfEmpty(config.Find(User)),
                     BearerToken = NullIfEmpty(config.Find(Token)),
                 };
-                OwnClient = new SchemaRegistryClient(urls, options);
+                ConfiguredClient = new SchemaRegistryClient(urls, options);
             }
             catch (Exception e) when (e is ArgumentException or UriFormatException)
             {
@@ -60,7 +60,7 @@ internal sealed class RegistrySettings
     public int CacheSize { get; }
 
     /// <summary>A client for <c>schema.registry.url</c>; null if that setting is empty.</summary>
-    public SchemaRegistryClient? OwnClient { get; }
+    public SchemaRegistryClient? ConfiguredClient { get; }
 
     public static IEnumerable<ConfigKey> Keys =>
     [
@@ -98,7 +98,7 @@ internal sealed class RegistrySettings
 
     /// <param name="name">The name of the record or message; null if the schema has none.</param>
     /// <exception cref="DataException">The strategy needs a name.</exception>
-    public string SubjectOf(string topic, string? name) => _strategy switch
+    public string GetSubject(string topic, string? name) => _strategy switch
     {
         TopicNameStrategy when _isKey => $"{topic}-key",
         TopicNameStrategy => $"{topic}-value",

@@ -40,7 +40,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
     public override void Start(ConfigValues config, bool isKey)
     {
         _settings = new RegistrySettings(config, isKey);
-        _registry = _settings.OwnClient ?? _workersRegistry
+        _registry = _settings.ConfiguredClient ?? _workersRegistry
             ?? throw new ConfigException(
                 "schema.registry.url is missing, and the worker has no schema registry of its own.");
         _targets = new(_settings.CacheSize);
@@ -126,7 +126,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
 
     public override void Dispose()
     {
-        _settings?.OwnClient?.Dispose();
+        _settings?.ConfiguredClient?.Dispose();
         base.Dispose();
     }
 
@@ -227,7 +227,7 @@ public abstract class SchemaConverter : Converter, IUsesSchemaRegistry
         if (subject is null)
         {
             definition = new SchemaDefinition(Format, Define(schema));
-            subject = _settings.SubjectOf(topic, ParseDefinition(definition, schema).Name);
+            subject = _settings.GetSubject(topic, ParseDefinition(definition, schema).Name);
         }
 
         var registered = EnsureFormat(await ResolveTargetSchemaAsync(subject, definition, cancellation));

@@ -24,8 +24,8 @@ internal sealed class IncrementalSnapshot(
     private static readonly TimeSpan IdleTick = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(100);
 
-    private readonly CancellationTokenSource _ending = new();
-    private List<ListedTable> _pending = [];
+    private readonly CancellationTokenSource _disposing = new();
+    private List<ListedTable> _pendingTables = [];
     private Task<IReadOnlyList<ListedTable>>? _listing;
     private long _nextListing;
     private long _nextRead;
@@ -38,18 +38,18 @@ internal sealed class IncrementalSnapshot(
     /// The table being read, and its highest key when reading began. Later rows arrive as changes, so even the snapshot
     /// of a growing table ends.
     /// </summary>
-    private (ListedTable Table, string?[] Key)? _end;
+    private (ListedTable Table, string?[] Key)? _upperBound;
 
     /// <summary>Whether <see cref="ContinueAsync"/> has something to do.</summary>
     public bool IsDue =>
         settings.HasIncrementalSnapshots && (_window is null ? IsListingDue || IsReadDue : _window.IsClosed());
 
     /// <summary>How long a stream that has no changes may wait before it looks at <see cref="IsDue"/> again.</summary>
-    public TimeSpan Tick => _pending.Count > 0 || _listing is not null ? BusyTick : IdleTick;
+    public TimeSpan Tick => _pendingTables.Count > 0 || _listing is not null ? BusyTick : IdleTick;
 
     private bool IsListingDue => _listing?.IsCompleted ?? Environment.TickCount64 >= _nextListing;
 
-    private bool IsReadDue => _pending.Count > 0 && Environment.TickCount64 >= _nextRead;
+    private bool IsReadDue => _pendingTables.Count > 0 && Environment.TickCount64 >= _nextRead;
 
     /// <summary>Applies a delivered change to the pending chunk. If both rows are null, it is a truncate.</summary>
     /// <param name="before">
@@ -86,7 +86,7 @@ internal sealed class IncrementalSnapshot(
         progress.Forget(table);
         // Discard the pending chunk, because it may belong to this table. A chunk of another table is then read again.
         _window = null;
-        _end = null;
+        _upperBound = null;
         _nextListing = 0;
     }
 
@@ -105,7 +105,7 @@ internal sealed class IncrementalSnapshot(
             {
                 var (table, values, _) = rows.Current;
                 reportedProgress = progress.Current;
-                yield return envelope.Change(
+                yield return envelope.CreateChange(
                     table, "r", table.KeyOf(values), before: null, table.RowOf(values), source.SourceOf(table), offset);
             }
 
@@ -118,9 +118,9 @@ internal sealed class IncrementalSnapshot(
 
     public async ValueTask DisposeAsync()
     {
-        await _ending.CancelAsync();
+        await _disposing.CancelAsync();
         await ((Task?)_listing ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _ending.Dispose();
+        _disposing.Dispose();
     }
 
     private async IAsyncEnumerable<SnapshotRow> RunNextStepAsync(
@@ -138,11 +138,11 @@ internal sealed class IncrementalSnapshot(
         {
             await RefreshTableListAsync(cancellation);
         }
-        else if (_end?.Table != _pending[0])
+        else if (_upperBound?.Table != _pendingTables[0])
         {
-            await BeginTableAsync(_pending[0], cancellation);
+            await BeginTableAsync(_pendingTables[0], cancellation);
         }
-        else if (_pending[0] is { KeyOrder: null } table)
+        else if (_pendingTables[0] is { KeyOrder: null } table)
         {
             context.ReportStatus(
                 Subject,
@@ -156,7 +156,7 @@ internal sealed class IncrementalSnapshot(
         }
         else
         {
-            await ReadChunkAsync(_pending[0], cancellation);
+            await ReadChunkAsync(_pendingTables[0], cancellation);
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed class IncrementalSnapshot(
     /// </summary>
     private async Task RefreshTableListAsync(CancellationToken cancellation)
     {
-        var listing = _listing ??= source.ListAsync(_ending.Token);
+        var listing = _listing ??= source.ListAsync(_disposing.Token);
         if (progress.Current is null)
         {
             await ((Task)listing).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -205,10 +205,10 @@ internal sealed class IncrementalSnapshot(
         }
 
         // Put a partly read table first. Otherwise keep the existing order, which has the delayed tables at the end.
-        var positions = _pending.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
-        _pending = [.. progress.Update(listed).OrderBy(table => positions.GetValueOrDefault(table, -1))
+        var positions = _pendingTables.Index().ToDictionary(entry => entry.Item, entry => entry.Index);
+        _pendingTables = [.. progress.Update(listed).OrderBy(table => positions.GetValueOrDefault(table, -1))
             .OrderBy(table => progress.FindLastKey(table) is null)];
-        if (_pending.Count == 0)
+        if (_pendingTables.Count == 0)
         {
             context.ReportStatus(Subject, null);
         }
@@ -233,7 +233,7 @@ internal sealed class IncrementalSnapshot(
         // Let the stream catch up before the first chunk. Changes from before a table rewrite, or to an earlier table
         // with the same name, must not supersede the chunk's rows.
         _window = new Window(table, Chunk: null, await source.FindHighWatermarkAsync(cancellation));
-        _end = (table, end);
+        _upperBound = (table, end);
         ReportCurrentTable(table);
     }
 
@@ -242,7 +242,7 @@ internal sealed class IncrementalSnapshot(
         var rows = new List<SnapshotRow>();
         var length = 0L;
         await foreach (var row in source.ReadAsync(
-            new(table, _chunkRows, progress.FindLastKey(table), _end!.Value.Key), cancellation))
+            new(table, _chunkRows, progress.FindLastKey(table), _upperBound!.Value.Key), cancellation))
         {
             rows.Add(row);
             length += row.Values.Sum(value => (long)(value?.Length ?? 0));
@@ -285,9 +285,9 @@ internal sealed class IncrementalSnapshot(
     private void CompleteTable(ListedTable table)
     {
         progress.Complete(table);
-        _pending.Remove(table);
-        _end = null;
-        if (_pending.Count == 0)
+        _pendingTables.Remove(table);
+        _upperBound = null;
+        if (_pendingTables.Count == 0)
         {
             context.ReportStatus(Subject, null);
         }
@@ -301,12 +301,12 @@ internal sealed class IncrementalSnapshot(
         }
         catch (SnapshotDelayedException e)
         {
-            var table = _pending[0];
+            var table = _pendingTables[0];
             ReportDelay($"The rows of {table} are not read yet: {e.Message}.", e);
             // An offset can hold the progress of only one table, so postpone this table only if it has no progress yet.
             if (progress.FindLastKey(table) is null)
             {
-                _pending = [.. _pending.Skip(1), table];
+                _pendingTables = [.. _pendingTables.Skip(1), table];
             }
 
             _nextRead = GetDeadline(_retryDelay);
@@ -319,7 +319,7 @@ internal sealed class IncrementalSnapshot(
 
     private void ReportCurrentTable(ListedTable table) =>
         context.ReportStatus(
-            Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pending.Count - 1}.");
+            Subject, $"Reads the rows of {table} between the changes. Tables that follow: {_pendingTables.Count - 1}.");
 
     private void ReportDelay(string sentence, SnapshotDelayedException delay)
     {

@@ -90,7 +90,7 @@ internal sealed class SnapshotProgress
     {
         if (_settings.HasIncrementalSnapshots)
         {
-            _readTableVersions = tables.Where(HasRows).ToDictionary(HashTable, HashVersion);
+            _readTableVersions = tables.Where(IsInSnapshot).ToDictionary(HashTable, HashVersion);
             Current = new Stored(JoinTables(), _scope);
         }
     }
@@ -131,7 +131,7 @@ internal sealed class SnapshotProgress
         }
 
         var isSameScope = Current!.Scope == _scope;
-        var tablesByIsRead = listed.Where(HasRows)
+        var tablesByIsRead = listed.Where(IsInSnapshot)
             .ToLookup(table => IsRead(table) || (isSameScope && table.IsLoggedSinceCreation));
         _readTableVersions = tablesByIsRead[true].ToDictionary(HashTable, HashVersion);
         var pending = tablesByIsRead[false].OrderBy(table => FindLastKey(table) is null).ToList();
@@ -170,7 +170,7 @@ internal sealed class SnapshotProgress
         Current = new Stored(JoinTables(), Current!.Scope);
     }
 
-    private bool HasRows(ListedTable table) => _settings.HasRows(table.Schema, table.Name);
+    private bool IsInSnapshot(ListedTable table) => _settings.IsInSnapshot(table.Schema, table.Name);
 
     /// <remarks>
     /// A table without a key is not read again after a rewrite, because its rows would not replace the old ones.

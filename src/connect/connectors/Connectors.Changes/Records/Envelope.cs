@@ -97,7 +97,7 @@ internal sealed class Envelope(ChangeSettings settings)
 
     /// <param name="operation">r (snapshot read), c (create), u (update), d (delete) or t (truncate).</param>
     /// <param name="transaction">The change's position in its transaction, if transaction metadata is enabled.</param>
-    public SourceRecord Change(
+    public SourceRecord CreateChange(
         CapturedTable table,
         string operation,
         Struct? key,
@@ -122,10 +122,10 @@ internal sealed class Envelope(ChangeSettings settings)
         return new SourceRecord(Partition, offset, table.Topic, table.Envelope, value, key?.Schema, key);
     }
 
-    public SourceRecord Tombstone(CapturedTable table, Struct key, IReadOnlyDictionary<string, object?> offset) =>
+    public SourceRecord CreateTombstone(CapturedTable table, Struct key, IReadOnlyDictionary<string, object?> offset) =>
         new(Partition, offset, table.Topic, ValueSchema: null, Value: null, key.Schema, key);
 
-    public SourceRecord Beat(IReadOnlyDictionary<string, object?> offset) => new(
+    public SourceRecord CreateHeartbeat(IReadOnlyDictionary<string, object?> offset) => new(
         Partition, offset, settings.HeartbeatTopic, Heartbeat, new Struct(Heartbeat) { ["ts_ms"] = NowUs / 1000 },
         HeartbeatKey, new Struct(HeartbeatKey) { ["serverName"] = settings.Prefix });
 

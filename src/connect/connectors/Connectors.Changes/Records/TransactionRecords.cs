@@ -79,7 +79,7 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
             return deleted;
         }
 
-        return [.. deleted, envelope.Tombstone(table, key, offset)];
+        return [.. deleted, envelope.CreateTombstone(table, key, offset)];
     }
 
     public IReadOnlyList<SourceRecord> Truncate(
@@ -111,7 +111,7 @@ internal sealed class TransactionRecords(ChangeSettings settings, Envelope envel
         params IReadOnlyList<Header> headers)
     {
         var transactionBlock = settings.HasTransactions ? CountChange(table) : null;
-        var change = envelope.Change(table, operation, key, before, after, source, offset, transactionBlock) with
+        var change = envelope.CreateChange(table, operation, key, before, after, source, offset, transactionBlock) with
         {
             Headers = headers,
         };

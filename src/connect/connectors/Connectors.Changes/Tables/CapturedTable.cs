@@ -72,9 +72,9 @@ internal sealed class CapturedTable
         _keys = AssignFieldNames(settings, keys);
         _columns = AssignFieldNames(
             settings,
-            columns.Where(column => settings.HasColumn(schema, name, column.Name))
+            columns.Where(column => settings.IsColumnIncluded(schema, name, column.Name))
                 .Select(column => column with { Type = settings.Masks.Apply(column.Type, schema, name, column.Name) }));
-        var schemaPrefix = settings.NameOf($"{settings.Prefix}.{settings.FullNameOf(schema, name)}");
+        var schemaPrefix = settings.AdjustSchemaName($"{settings.Prefix}.{settings.FullNameOf(schema, name)}");
         _row = Schema.OfStruct(
             $"{schemaPrefix}.Value",
             [.. _columns.Select(column => new Field(column.Field, column.Column.Schema))]).Optional();
@@ -135,7 +135,7 @@ internal sealed class CapturedTable
     private List<(string Field, CapturedColumn Column)> AssignFieldNames(
         ChangeSettings settings, IEnumerable<CapturedColumn> columns)
     {
-        var fields = columns.Select(column => (Field: settings.FieldOf(column.Name), Column: column)).ToList();
+        var fields = columns.Select(column => (Field: settings.GetFieldName(column.Name), Column: column)).ToList();
         var collision = fields
             .GroupBy(entry => entry.Field, entry => entry.Column.Name)
             .FirstOrDefault(field => field.Count() > 1);

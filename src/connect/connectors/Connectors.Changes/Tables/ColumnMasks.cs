@@ -12,7 +12,7 @@ internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> s
     private readonly List<(Patterns Columns, Func<string, string> Change)> _masks = ParseMasks(settings);
 
     /// <summary>Whether a setting is a mask or a truncation.</summary>
-    public static bool Has(string setting) => Setting().IsMatch(setting);
+    public static bool IsMaskSetting(string setting) => Setting().IsMatch(setting);
 
     /// <returns>The type with the column's mask applied. Types other than strings are returned unchanged.</returns>
     public ColumnType Apply(ColumnType type, string schema, string table, string column)
@@ -22,7 +22,7 @@ internal sealed partial class ColumnMasks(IReadOnlyDictionary<string, string?> s
             return type;
         }
 
-        var change = _masks.Find(mask => mask.Columns.Has($"{schema}.{table}.{column}")).Change;
+        var change = _masks.Find(mask => mask.Columns.Matches($"{schema}.{table}.{column}")).Change;
         if (change is null)
         {
             return type;

@@ -33,7 +33,7 @@ internal abstract class CommonTypes(ChangeSettings settings)
 
     protected static double ReadDouble(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 
-    protected ColumnType Decimal(int scale, int? precision, Func<string, string> clean) => Settings.Decimals switch
+    protected ColumnType Decimal(int scale, int? precision, Func<string, string> clean) => Settings.DecimalMode switch
     {
         "double" => new ColumnType(Schema.Float64, text => ReadDouble(clean(text)), 0d),
         "string" => new ColumnType(Schema.String, text => clean(text), "0"),
@@ -63,7 +63,7 @@ internal abstract class CommonTypes(ChangeSettings settings)
         if (!BigDecimal.TryParse(text, out var value))
         {
             throw new DataException(
-                $"{text} is no number with digits: {ChangeConfig.Decimals}=double or string can write it.");
+                $"{text} is no number with digits: {ChangeConfig.DecimalMode}=double or string can write it.");
         }
 
         return value;
@@ -72,7 +72,7 @@ internal abstract class CommonTypes(ChangeSettings settings)
     /// <param name="placeholder">Stands for a value that the server has not sent; null if it sends all.</param>
     protected ColumnType Binary(Func<string, byte[]> read, byte[]? placeholder = null)
     {
-        Func<byte[], string>? write = Settings.Binaries switch
+        Func<byte[], string>? write = Settings.BinaryMode switch
         {
             "base64" => Convert.ToBase64String,
             "base64-url-safe" => bytes => Convert.ToBase64String(bytes).Replace('+', '-').Replace('/', '_'),
@@ -104,14 +104,14 @@ internal abstract class CommonTypes(ChangeSettings settings)
     protected ColumnType Time(string name, int modifier)
     {
         var isMilliseconds = modifier is >= 0 and <= 3;
-        return (Settings.Times, name) switch
+        return (Settings.TimePrecisionMode, name) switch
         {
             ("connect", "date") => new ColumnType(
-                LogicalTypes.DateSchema, text => TimeText.Finite(text).ToDate(), default(WideTime).ToDate()),
+                LogicalTypes.DateSchema, text => TimeText.ReadFinite(text).ToDate(), default(WideTime).ToDate()),
             ("connect", "time") => new ColumnType(LogicalTypes.TimeSchema, ReadTimeOfDay, TimeOnly.MinValue),
             ("connect", _) => new ColumnType(
                 LogicalTypes.TimestampSchema,
-                text => WideTime.OfMilliseconds(TimeText.Finite(text).Milliseconds).ToTimestamp(),
+                text => WideTime.OfMilliseconds(TimeText.ReadFinite(text).Milliseconds).ToTimestamp(),
                 DateTime.UnixEpoch),
             ("isostring", "date") =>
                 new ColumnType(

@@ -36,7 +36,7 @@ internal static class TimeText
         TimeSpan.Parse(text, CultureInfo.InvariantCulture).Ticks * TimeSpan.NanosecondsPerTick;
 
     /// <summary>Parses a time, and clamps the infinities to the years 1 and 9999, which most sinks can store.</summary>
-    public static WideTime Finite(string text)
+    public static WideTime ReadFinite(string text)
     {
         var time = Read(text);
         return time.IsInfinite ? time.Clamped : time;
@@ -64,7 +64,7 @@ internal static class TimeText
         if (micros is < 0 or > MicrosPerDay)
         {
             throw new DataException(
-                $"{text} is no time of day: {ChangeConfig.Times}=adaptive_time_microseconds can write it.");
+                $"{text} is no time of day: {ChangeConfig.TimePrecisionMode}=adaptive_time_microseconds can write it.");
         }
 
         return micros;
@@ -78,7 +78,7 @@ internal static class TimeText
         if (count != (long)count)
         {
             throw new DataException(
-                $"{text} has more {unit} than an int64 holds: {ChangeConfig.Times}=connect or isostring can write it.");
+                $"{text} has more {unit} than an int64 holds: {ChangeConfig.TimePrecisionMode}=connect or isostring can write it.");
         }
 
         return (long)count;

@@ -19,7 +19,7 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
         if (refreshInterval > TimeSpan.Zero
             && Environment.TickCount64 - _lastRefreshMs > refreshInterval.TotalMilliseconds)
         {
-            Forget();
+            ClearCache();
         }
 
         if (!_tables.TryGetValue(name, out var table))
@@ -72,7 +72,7 @@ internal sealed class TableCatalog(ClickHouseServer server, TimeSpan refreshInte
         }
     }
 
-    public void Forget()
+    public void ClearCache()
     {
         _tables.Clear();
         _lastRefreshMs = Environment.TickCount64;

@@ -12,18 +12,18 @@ internal sealed class Targets
     /// </summary>
     private const string ForbiddenCharacters = "\\/*?\"<>| ,#:";
 
-    private readonly IReadOnlyDictionary<string, string> _existing;
+    private readonly IReadOnlyDictionary<string, string> _resourcesByTopic;
     private readonly string? _streamPrefix;
     private readonly string _streamNamespace;
 
     /// <exception cref="ConfigException">The mapping of topics to existing resources is invalid.</exception>
     public Targets(ConfigValues config)
     {
-        _existing = ParseResourceMap(config);
+        _resourcesByTopic = ParseResourceMap(config);
         var usage = config.GetString(SinkKeys.ResourceUsage);
         var type = config.GetString(SinkKeys.StreamType);
-        AreMade = usage.Equals(SinkKeys.Disabled, StringComparison.OrdinalIgnoreCase);
-        if (AreMade && !type.Equals(SinkKeys.None, StringComparison.OrdinalIgnoreCase))
+        AreAutoCreated = usage.Equals(SinkKeys.Disabled, StringComparison.OrdinalIgnoreCase);
+        if (AreAutoCreated && !type.Equals(SinkKeys.None, StringComparison.OrdinalIgnoreCase))
         {
             _streamPrefix = $"{type.ToLowerInvariant()}-{config.GetString(SinkKeys.StreamDataset)}-";
         }
@@ -35,15 +35,15 @@ internal sealed class Targets
     /// <summary>Targets data streams that are named by this prefix and the topic.</summary>
     public Targets(string streamPrefix)
     {
-        _existing = new Dictionary<string, string>();
+        _resourcesByTopic = new Dictionary<string, string>();
         _streamPrefix = streamPrefix;
         _streamNamespace = SinkKeys.TopicVariable;
-        AreMade = true;
+        AreAutoCreated = true;
         AreStreams = true;
     }
 
     /// <summary>Whether this connector creates missing targets.</summary>
-    public bool AreMade { get; }
+    public bool AreAutoCreated { get; }
 
     public bool AreStreams { get; }
 
@@ -82,9 +82,9 @@ internal sealed class Targets
     /// <exception cref="DataException">No index can have this name.</exception>
     public string GetTargetName(string topic)
     {
-        if (!AreMade)
+        if (!AreAutoCreated)
         {
-            return _existing.GetValueOrDefault(topic)
+            return _resourcesByTopic.GetValueOrDefault(topic)
                 ?? throw new ConnectException($"{SinkKeys.ResourceMap} names nothing for the topic '{topic}'.");
         }
 

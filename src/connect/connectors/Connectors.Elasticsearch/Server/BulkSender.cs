@@ -18,7 +18,7 @@ internal sealed class BulkSender(SearchServer server)
         IReadOnlyList<Operation> operations, CancellationToken cancellation)
     {
         var errors = new List<RejectedRecord>();
-        var retries = server.NewTimeout();
+        var retries = server.CreateRetryBudget();
         await BatchSplitter.WriteAsync(
             operations,
             part => SendAsync(part, errors, retries, cancellation),

@@ -44,7 +44,7 @@ internal sealed class IndexCatalog(
 
     private async Task CreateTargetAsync(string target, CancellationToken cancellation)
     {
-        if (!targets.AreMade)
+        if (!targets.AreAutoCreated)
         {
             // Fail instead of writing: the server would create an index, even if the user means an alias.
             throw new ConnectException($"{server.Name} has no '{target}', which the settings name for a topic.");
@@ -117,5 +117,5 @@ internal sealed class IndexCatalog(
     }
 
     private Task<Response> SendAsync(HttpMethod method, string path, byte[]? body, CancellationToken cancellation) =>
-        server.SendAsync(method, path, body, server.NewTimeout(), cancellation);
+        server.SendAsync(method, path, body, server.CreateRetryBudget(), cancellation);
 }

@@ -30,13 +30,13 @@ internal sealed class SearchServer : IDisposable
     private readonly TimeSpan _responseTimeout;
 
     /// <summary>The index of the address in use. It advances when that address does not respond.</summary>
-    private int _current;
+    private int _currentUrlIndex;
 
     /// <exception cref="ConfigException">The certificates cannot be read.</exception>
     public SearchServer(ConfigValues config)
     {
         _urls = [.. config.GetList(SinkKeys.Urls).Select(url => SinkKeys.ParseAddress(url)!)];
-        _current = Random.Shared.Next(_urls.Length);
+        _currentUrlIndex = Random.Shared.Next(_urls.Length);
         _compresses = config.GetBoolean(SinkKeys.Compression);
         _retries = config.GetInt(SinkKeys.Retries);
         _backoff = config.GetMs(SinkKeys.Backoff);
@@ -48,7 +48,7 @@ internal sealed class SearchServer : IDisposable
             Decompression = _compresses ? DecompressionMethods.GZip : DecompressionMethods.None,
             Proxy = CreateProxy(config),
             UsesSystemProxy = false,
-            Tls = TlsOf(config),
+            Tls = CreateTlsOptions(config),
         };
         _responseTimeout = ToTimeout(config.GetInt(SinkKeys.ReadTimeout), forever: 0);
         _http = HttpClientFactory.CreateClient(
@@ -63,11 +63,11 @@ internal sealed class SearchServer : IDisposable
     }
 
     /// <summary>The address in use, for messages.</summary>
-    public string Name => FormatAddress(Volatile.Read(ref _current));
+    public string Name => FormatAddress(Volatile.Read(ref _currentUrlIndex));
 
     /// <returns>Null where the user has no certificates of their own.</returns>
     /// <exception cref="ConfigException">A setting is wrong, or a file cannot be read.</exception>
-    public static SslClientAuthenticationOptions? TlsOf(ConfigValues config)
+    public static SslClientAuthenticationOptions? CreateTlsOptions(ConfigValues config)
     {
         if (!config.GetString(SinkKeys.Protocol).Equals(SinkKeys.Ssl, StringComparison.OrdinalIgnoreCase))
         {
@@ -104,7 +104,7 @@ internal sealed class SearchServer : IDisposable
     }
 
     /// <summary>Creates the retry budget for one piece of work.</summary>
-    public RetryBudget NewTimeout() => new(_retries, _backoff);
+    public RetryBudget CreateRetryBudget() => new(_retries, _backoff);
 
     /// <summary>Sends a request, and retries while the servers are unreachable, overloaded or starting.</summary>
     /// <param name="path">Without a slash at its beginning.</param>
@@ -116,7 +116,7 @@ internal sealed class SearchServer : IDisposable
     {
         while (true)
         {
-            var current = Volatile.Read(ref _current);
+            var current = Volatile.Read(ref _currentUrlIndex);
             var name = FormatAddress(current);
             string problem;
             Exception? cause = null;
@@ -155,7 +155,7 @@ internal sealed class SearchServer : IDisposable
                 problem = $"{name} does not respond: {e.GetBaseException().Message.TrimEnd('.')}.";
             }
 
-            Interlocked.CompareExchange(ref _current, (current + 1) % _urls.Length, current);
+            Interlocked.CompareExchange(ref _currentUrlIndex, (current + 1) % _urls.Length, current);
             await retries.PauseAsync(problem, cause, retryAfter, cancellation);
         }
     }

@@ -86,7 +86,7 @@ internal sealed class AvroFileFormat(bool isTolerant) : FileFormat
                 _lastOfBlock += count;
                 try
                 {
-                    _block = _container.Unpack(packed);
+                    _block = _container.Decompress(packed);
                     if (count == 0 && !_block.IsEmpty)
                     {
                         throw new DataException($"its block counts no values, but has {_block.Length} bytes.");

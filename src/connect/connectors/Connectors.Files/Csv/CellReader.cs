@@ -98,12 +98,12 @@ internal sealed class CellReader(DateNotations dates)
         var text = Encoding.UTF8.GetBytes(misfit.Text);
         var kind = "boolean";
         var isOfKind = false;
-        if (cells.Usual == cells.Numbers)
+        if (cells.MajorityKind == cells.Numbers)
         {
             kind = "number";
             isOfKind = NumberNotation.GetShapes(NumberNotation.NormalizeMinus(text)) != 0;
         }
-        else if (cells.Usual == cells.Dates)
+        else if (cells.MajorityKind == cells.Dates)
         {
             kind = "date";
             isOfKind = dates.Match(dates.All, text) != 0;

@@ -47,9 +47,9 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
     private bool _hasOtherThanCodes;
 
     // How the column spells true, false and a missing value.
-    private FormatChoice _true;
-    private FormatChoice _false;
-    private FormatChoice _mark;
+    private FormatChoice _trueSpelling;
+    private FormatChoice _falseSpelling;
+    private FormatChoice _nullSpelling;
 
     public Tally Booleans { get; } = new();
 
@@ -95,7 +95,7 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
     /// <summary>
     /// The first boolean or null marker that is spelled differently from earlier ones, such as TRUE after true.
     /// </summary>
-    public Example? OtherWord { get; private set; }
+    public Example? InconsistentWord { get; private set; }
 
     public DateStyle DateStyle { get; } = new();
 
@@ -106,14 +106,14 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
     public bool HasContent { get; private set; }
 
     /// <summary>The smallest integer, which helps to distinguish years from other numbers.</summary>
-    public long Least { get; private set; } = long.MaxValue;
+    public long MinInteger { get; private set; } = long.MaxValue;
 
     public bool IsWhole => _shapes.HasFlag(NumberShapes.Whole);
 
-    public bool IsText => !(Booleans.IsAll || Numbers.IsAll || Dates.IsAll);
+    public bool IsText => !(Booleans.AllCellsFit || Numbers.AllCellsFit || Dates.AllCellsFit);
 
     /// <summary>The kind of most cells; null for a column of texts.</summary>
-    public Tally? Usual
+    public Tally? MajorityKind
     {
         get
         {
@@ -132,7 +132,7 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
     }
 
     /// <summary>The decimal sign, if only one fits all numbers.</summary>
-    public char? Point => _shapes switch
+    public char? DecimalSign => _shapes switch
     {
         NumberShapes.Point when CanInferFormat(Numbers) => '.',
         NumberShapes.Comma when CanInferFormat(Numbers) => ',',
@@ -199,9 +199,9 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
     {
         var other = new ColumnGuess(dateNotations, rules);
         other.Add(cell, line: 0);
-        return (Numbers.IsAll && other.Numbers.IsAll)
-            || (Dates.IsAll && other.Dates.IsAll)
-            || (Booleans.IsAll && other.Booleans.IsAll);
+        return (Numbers.AllCellsFit && other.Numbers.AllCellsFit)
+            || (Dates.AllCellsFit && other.Dates.AllCellsFit)
+            || (Booleans.AllCellsFit && other.Booleans.AllCellsFit);
     }
 
     public void Add(ReadOnlySpan<byte> cell, long line)
@@ -214,23 +214,23 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
 
         if (IsNullMarker(cell))
         {
-            AddWord(ref _mark, cell, line);
+            AddWord(ref _nullSpelling, cell, line);
             return;
         }
 
         First ??= Example.Of(cell, line);
         var commonFit = FindCommonFit(cell);
-        if (Booleans.IsOpen)
+        if (Booleans.IsCandidate)
         {
             Booleans.Add(commonFit ?? AddBoolean(cell, line), cell, line);
         }
 
-        if (Numbers.IsOpen)
+        if (Numbers.IsCandidate)
         {
             Numbers.Add(commonFit ?? AddNumber(cell, line), cell, line);
         }
 
-        if (Dates.IsOpen)
+        if (Dates.IsCandidate)
         {
             Dates.Add(commonFit ?? AddDate(cell, line), cell, line);
         }
@@ -254,7 +254,7 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
     /// later rules tolerate a few bad ones.
     /// </summary>
     private bool CanInferFormat(Tally tally) =>
-        rules == ReadingRules.First ? tally.IsAll : tally is { IsMajority: true, IsUniform: true };
+        rules == ReadingRules.First ? tally.AllCellsFit : tally is { IsMajority: true, IsUniform: true };
 
     /// <param name="word">At most five letters long, so that different spellings have different hashes.</param>
     private void AddWord(ref FormatChoice choice, ReadOnlySpan<byte> word, long line)
@@ -265,9 +265,9 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
             hash = (hash * 61) + letter;
         }
 
-        if (OtherWord is null && !choice.Accepts(hash))
+        if (InconsistentWord is null && !choice.Accepts(hash))
         {
-            OtherWord = Example.Of(word, line);
+            InconsistentWord = Example.Of(word, line);
         }
     }
 
@@ -278,7 +278,7 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
             return Fit.No;
         }
 
-        ref var spelling = ref value ? ref _true : ref _false;
+        ref var spelling = ref value ? ref _trueSpelling : ref _falseSpelling;
         AddWord(ref spelling, cell, line);
         return Fit.Yes;
     }
@@ -305,7 +305,7 @@ internal sealed class ColumnGuess(DateNotations dateNotations, ReadingRules rule
 
         if (shapes.HasFlag(NumberShapes.Whole) && NumberNotation.TryParseWhole(number, out var whole))
         {
-            Least = Math.Min(Least, whole);
+            MinInteger = Math.Min(MinInteger, whole);
             if (cell[^1] == '-')
             {
                 TrailingMinus ??= Example.Of(cell, line);

@@ -35,16 +35,16 @@ internal sealed class ColumnTypes(
 {
     // The decimal sign of the file: the user's setting, or else the sign on which all columns of numbers agree. Columns
     // of text are not asked, because '1,2' in them may be a list.
-    private readonly char? _point =
+    private readonly char? _decimalSign =
         settings.Point
             ?? FindUnanimousValue(
-                table.Columns.Where(column => column.Cells.Numbers.IsAll)
+                table.Columns.Where(column => column.Cells.Numbers.AllCellsFit)
                     .Union(typedColumns)
-                    .Select(column => column.Cells.Point));
+                    .Select(column => column.Cells.DecimalSign));
 
     private readonly DateOrder? _order =
         FindUnanimousValue(
-            table.Columns.Where(column => column.Cells.Dates.IsAll).Union(typedColumns).Select(column => column.Cells.Order));
+            table.Columns.Where(column => column.Cells.Dates.AllCellsFit).Union(typedColumns).Select(column => column.Cells.Order));
 
     /// <summary>
     /// The type of a column that no schema describes. It stays a text unless all of its cells have one other type.
@@ -59,7 +59,7 @@ internal sealed class ColumnTypes(
         if (cells.IsText)
         {
             // Do not warn about digits that do not parse as a number: they are a code, such as a postal code.
-            if (cells.Usual is { Mismatch: { } misfit } && !misfit.Text.All(char.IsAsciiDigit))
+            if (cells.MajorityKind is { Mismatch: { } misfit } && !misfit.Text.All(char.IsAsciiDigit))
             {
                 return KeepAsText(CellReader.ExplainMismatch(cells, misfit, schemas.Dates));
             }
@@ -69,8 +69,8 @@ internal sealed class ColumnTypes(
 
         var type = cells switch
         {
-            { Booleans.IsAll: true } => new CellType(CellKind.Boolean),
-            { Numbers.IsAll: true } => InferNumberType(cells),
+            { Booleans.AllCellsFit: true } => new CellType(CellKind.Boolean),
+            { Numbers.AllCellsFit: true } => InferNumberType(cells),
             _ => InferDateType(cells),
         };
         if (type.Kind == CellKind.Text || FindLossWarning(cells, type) is not { } loss)
@@ -83,7 +83,7 @@ internal sealed class ColumnTypes(
     }
 
     /// <summary>Decides how a column is parsed when the user's schema gives its type.</summary>
-    public CellType Of(ColumnGuess cells, Schema field)
+    public CellType ResolveDeclaredType(ColumnGuess cells, Schema field)
     {
         if (field.Name is LogicalTypes.Date or LogicalTypes.Timestamp)
         {
@@ -107,7 +107,7 @@ internal sealed class ColumnTypes(
         var typeSuggestsComma = cells.Ambiguous is { } number && number.Text.Contains(',') != isWhole;
         var prefersComma = rules != ReadingRules.First && table.Dialect.Separator == ';' && typeSuggestsComma;
         var defaultSign = prefersComma ? ',' : '.';
-        var sign = cells.Point ?? _point ?? defaultSign;
+        var sign = cells.DecimalSign ?? _decimalSign ?? defaultSign;
         return new CellType(CellKind.Number, sign, Doubt: FindNumberWarning(cells, sign));
     }
 
@@ -136,7 +136,7 @@ internal sealed class ColumnTypes(
                 ("milliseconds in UTC", precise),
             _ => ("times in UTC", cells.DateStyle.Irregular),
         };
-        var lost = cell ?? cells.OtherWord;
+        var lost = cell ?? cells.InconsistentWord;
         if (lost is null)
         {
             return null;
@@ -164,7 +164,7 @@ internal sealed class ColumnTypes(
         }
 
         char? defaultSign = table.Dialect.Separator == ',' ? '.' : null;
-        var sign = cells.Point ?? _point ?? defaultSign;
+        var sign = cells.DecimalSign ?? _decimalSign ?? defaultSign;
         var hasFractions = rules == ReadingRules.First || cells.HasFractions(sign);
         if (cells.HasSpaces && !hasFractions)
         {
@@ -186,7 +186,7 @@ internal sealed class ColumnTypes(
 
     private string? FindNumberWarning(ColumnGuess cells, char sign)
     {
-        if (cells.Ambiguous is { } number && (cells.Point ?? _point) is null)
+        if (cells.Ambiguous is { } number && (cells.DecimalSign ?? _decimalSign) is null)
         {
             var reading = number.Text.Contains(sign) ? "decimals" : "thousands";
             return $"has numbers such as {number}, and no cell shows whether these are decimals or thousands. "
@@ -210,7 +210,7 @@ internal sealed class ColumnTypes(
         }
 
         string? warning = null;
-        if (spelling.HasShortYear && !schemas.Dates.IsGiven(spelling))
+        if (spelling.HasShortYear && !schemas.Dates.IsUserFormat(spelling))
         {
             warning = $"has no year of four digits in {cells.First}. It is read as {spelling.Format}, with years from 1950 to 2049: "
                 + $"{SchemaConfig.DateFormats} decides.";

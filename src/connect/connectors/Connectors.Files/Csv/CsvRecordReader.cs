@@ -39,7 +39,7 @@ internal sealed class CsvRecordReader : RecordReader
             var malformedReason = _malformedReason;
             _malformedReason = null;
             var isSkipped = number <= _recordsToSkip;
-            var needsCheck = !isSkipped || _badRecords.ChecksSkipped;
+            var needsCheck = !isSkipped || _badRecords.ValidatesSkippedRecords;
             if (!needsCheck || _row <= _table.FirstRow)
             {
                 continue;

@@ -16,7 +16,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
     /// Common names of columns. If all columns hold text, types cannot distinguish the header from data, but these
     /// words can.
     /// </summary>
-    private static readonly FrozenSet<string> UsualNames = FrozenSet.Create(
+    private static readonly FrozenSet<string> CommonColumnNames = FrozenSet.Create(
         "id", "key", "value", "code", "name", "firstname", "lastname", "fullname", "surname", "user", "username",
         "email", "phone", "address",
         "street", "zip", "postcode", "city", "state", "region", "country", "company", "customer", "department", "role",
@@ -56,7 +56,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         // A row that has none of the schema's names is data, unless its cells do not fit the schema's types or are all
         // common column names.
         var violatesSchema = votes.Mismatches.Any(i => i < fields.Count && fields[i].Schema.Type != SchemaType.String);
-        var isUnlikelyData = violatesSchema || row.Count(IsUsualName) == filled;
+        var isUnlikelyData = violatesSchema || row.Count(IsCommonColumnName) == filled;
         return (IsHeader: seemsHeader && isUnlikelyData, IsUnambiguous: guess.IsUnambiguous && !guess.IsHeader);
     }
 
@@ -65,7 +65,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
 
     /// <summary>Whether most cells of a row are usual names of columns, or fields of the schema.</summary>
     public bool HasKnownNames(string[] row) =>
-        row.Count(cell => IsUsualName(cell) || IsField(cell)) * 2 > row.Count(cell => cell.Length > 0);
+        row.Count(cell => IsCommonColumnName(cell) || IsField(cell)) * 2 > row.Count(cell => cell.Length > 0);
 
     /// <summary>Whether a row is a word and a date, as reports have above their tables.</summary>
     public bool IsDateline(string[] row) =>
@@ -162,7 +162,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
         return [.. numbers.Zip(numbers.Skip(1), (number, next) => next - number)];
     }
 
-    private static bool IsUsualName(string cell) => UsualNames.Contains(FieldNames.Simplify(cell));
+    private static bool IsCommonColumnName(string cell) => CommonColumnNames.Contains(FieldNames.Simplify(cell));
 
     private static bool IsYear(long number) => number is >= 1800 and <= 2200;
 
@@ -198,7 +198,7 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             var others = below.Where(other => i < other.Length).Select(other => other[i]).ToList();
             cell.Add(Encoding.UTF8.GetBytes(text), line: 0);
             others.ForEach(other => column.Add(Encoding.UTF8.GetBytes(other), line: 0));
-            var isDate = cell.Dates.IsAll && !cell.Numbers.IsAll;
+            var isDate = cell.Dates.AllCellsFit && !cell.Numbers.AllCellsFit;
             if (cell.IsText)
             {
                 var isWord = text.Any(char.IsLetter) && cell.First is not null && text is not ['#', .., '!' or '?'];
@@ -206,11 +206,11 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             }
             else if (long.TryParse(text, CultureInfo.InvariantCulture, out var year)
                 && IsYear(year)
-                && !IsYear(column.Least))
+                && !IsYear(column.MinInteger))
             {
                 votes.Years.Add(year);
             }
-            else if (isDate && column.Usual is not null && !column.Dates.IsMajority)
+            else if (isDate && column.MajorityKind is not null && !column.Dates.IsMajority)
             {
                 votes.OtherKinds++;
                 votes.Mismatches.Add(i);
@@ -237,14 +237,14 @@ internal sealed class HeaderGuess(IReadOnlyList<Field> fields, DateNotations dat
             votes.Codes++;
         }
 
-        if (isWord && !isRepeated && column.Usual is not null)
+        if (isWord && !isRepeated && column.MajorityKind is not null)
         {
             votes.Names++;
             votes.Mismatches.Add(index);
         }
-        else if (IsUsualName(text) || IsField(text))
+        else if (IsCommonColumnName(text) || IsField(text))
         {
-            var usualNamesBelow = others.Count(other => other != text && IsUsualName(other));
+            var usualNamesBelow = others.Count(other => other != text && IsCommonColumnName(other));
             if (usualNamesBelow * 2 <= others.Count)
             {
                 votes.UsualNames++;

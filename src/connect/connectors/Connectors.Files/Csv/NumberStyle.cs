@@ -31,10 +31,10 @@ internal sealed class NumberStyle(char point)
 
     // A format uses plain notation within some range of magnitudes, and scientific notation for smaller and larger
     // numbers. These fields hold the bounds seen so far, as powers of ten. The three ranges must not overlap.
-    private int _leastPlain = int.MaxValue;
-    private int _greatestPlain = int.MinValue;
-    private int _greatestSmall = int.MinValue;
-    private int _leastLarge = int.MaxValue;
+    private int _minPlainPower = int.MaxValue;
+    private int _maxPlainPower = int.MinValue;
+    private int _maxSmallPower = int.MinValue;
+    private int _minLargePower = int.MaxValue;
 
     private Example? _firstPadded;
 
@@ -96,7 +96,7 @@ internal sealed class NumberStyle(char point)
     private bool TryAddDigits(ReadOnlySpan<byte> whole, ReadOnlySpan<byte> decimals, ReadOnlySpan<byte> exponent)
     {
         var fits = exponent.IsEmpty ? TryAddPlain(whole, decimals) : TryAddScientific(whole, decimals, exponent);
-        var areRangesDisjoint = _greatestSmall < _leastPlain && _greatestPlain < _leastLarge;
+        var areRangesDisjoint = _maxSmallPower < _minPlainPower && _maxPlainPower < _minLargePower;
         return fits && areRangesDisjoint;
     }
 
@@ -156,8 +156,8 @@ internal sealed class NumberStyle(char point)
 
     private void ExtendPlainRange(int power)
     {
-        _leastPlain = Math.Min(_leastPlain, power);
-        _greatestPlain = Math.Max(_greatestPlain, power);
+        _minPlainPower = Math.Min(_minPlainPower, power);
+        _maxPlainPower = Math.Max(_maxPlainPower, power);
     }
 
     /// <param name="exponent">The exponent, including its leading E or e.</param>
@@ -183,11 +183,11 @@ internal sealed class NumberStyle(char point)
 
         if (power < 0)
         {
-            _greatestSmall = Math.Max(_greatestSmall, power);
+            _maxSmallPower = Math.Max(_maxSmallPower, power);
         }
         else
         {
-            _leastLarge = Math.Min(_leastLarge, power);
+            _minLargePower = Math.Min(_minLargePower, power);
         }
 
         // A padded exponent fits only its own width. Any other also fits all smaller widths.

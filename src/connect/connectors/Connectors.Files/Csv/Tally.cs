@@ -41,16 +41,16 @@ internal sealed class Tally
 
     private long _fits;
     private long _similar;
-    private long _others;
+    private long _nonFitting;
 
     /// <summary>The first cell that does not fit; null if all do.</summary>
     public Example? Mismatch { get; private set; }
 
-    public bool IsOpen => _others + _similar < _fits + MaxExcessMismatches;
+    public bool IsCandidate => _nonFitting + _similar < _fits + MaxExcessMismatches;
 
-    public bool IsAll => _fits > 0 && Mismatch is null;
+    public bool AllCellsFit => _fits > 0 && Mismatch is null;
 
-    public bool IsMajority => _fits + _similar > 0 && _fits + _similar >= _others;
+    public bool IsMajority => _fits + _similar > 0 && _fits + _similar >= _nonFitting;
 
     /// <summary>Whether all values of this kind have the same format.</summary>
     public bool IsUniform => _similar == 0;
@@ -69,7 +69,7 @@ internal sealed class Tally
         }
         else if (fit == Fit.No)
         {
-            _others++;
+            _nonFitting++;
         }
 
         Mismatch ??= Example.Of(cell, line);

@@ -17,7 +17,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
+        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
         // Validate the whole file first. If part of a bad file were sent, the corrected file would create duplicates.
         using (var trial =
             new Reader(file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, null, isTolerant, [])))
@@ -44,7 +44,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
 
         public override bool TryRead(out FileRecord record)
         {
-            while (_lines.TryRead(out var line) || _lines.TryReadRest(out line))
+            while (_lines.TryRead(out var line) || _lines.TryReadUnterminatedLine(out line))
             {
                 _line++;
                 // A server writes the directive again when it restarts, possibly with other fields.
@@ -63,7 +63,7 @@ internal sealed class ElfFormat(Encoding? charset, bool isTolerant) : FileFormat
                         $"an entry comes before any {FieldsDirective} line. The file is not in the Extended Log Format.");
                 _recordNumber++;
                 var isSkipped = _recordNumber <= _recordsToSkip;
-                if (isSkipped && !badRecords.ChecksSkipped)
+                if (isSkipped && !badRecords.ValidatesSkippedRecords)
                 {
                     continue;
                 }

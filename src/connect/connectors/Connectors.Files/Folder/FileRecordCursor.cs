@@ -25,12 +25,12 @@ internal sealed class FileRecordCursor : IDisposable
         _settings = settings;
         _timestamps = settings.Timestamps;
         _headers = settings.HasHeaders ? CreateHeaders(file.Found) : [];
-        Place = new FileOffset(
+        CurrentOffset = new FileOffset(
             start, file.Found.Length, file.ModifiedMs, file.ComputeFingerprint(file.Found.Length), IsFinished: false)
         {
             Rules = file.Rules,
             Table = file.Table,
-            Passed = file.Passed,
+            Passed = file.LastHandledRecord,
         };
         if (start > 0)
         {
@@ -41,10 +41,10 @@ internal sealed class FileRecordCursor : IDisposable
     public OpenedFile File { get; }
 
     /// <summary>The offset after the last record that was returned.</summary>
-    public FileOffset Place { get; private set; }
+    public FileOffset CurrentOffset { get; private set; }
 
     /// <summary>Roughly how much memory the records of the current batch take.</summary>
-    public long TakenBytes { get; set; }
+    public long BatchBytes { get; set; }
 
     /// <returns>False at the end of the file, with one record still held.</returns>
     public bool TryRead(List<SourceRecord> records)
@@ -60,7 +60,7 @@ internal sealed class FileRecordCursor : IDisposable
         }
 
         _pendingRecord = next;
-        TakenBytes += next.Bytes;
+        BatchBytes += next.Bytes;
         return true;
     }
 
@@ -72,7 +72,7 @@ internal sealed class FileRecordCursor : IDisposable
             records.Add(CreateSourceRecord(record, isLast: true));
         }
 
-        Place = Place with { IsFinished = true, IsAtEnd = true, Passed = File.Passed };
+        CurrentOffset = CurrentOffset with { IsFinished = true, IsAtEnd = true, Passed = File.LastHandledRecord };
     }
 
     public void Dispose()
@@ -100,7 +100,7 @@ internal sealed class FileRecordCursor : IDisposable
 
     private SourceRecord CreateSourceRecord(FileRecord record, bool isLast)
     {
-        Place = Place with { Offset = record.Number, IsFinished = isLast, Passed = File.Passed };
+        CurrentOffset = CurrentOffset with { Offset = record.Number, IsFinished = isLast, Passed = File.LastHandledRecord };
         var timestamp = _timestamps switch
         {
             TimestampMode.FIELD => record.Timestamp,
@@ -115,7 +115,7 @@ internal sealed class FileRecordCursor : IDisposable
         }
 
         return new SourceRecord(
-            _partition, Place, _settings.Topic, record.ValueSchema, record.Value, record.KeySchema, record.Key,
+            _partition, CurrentOffset, _settings.Topic, record.ValueSchema, record.Value, record.KeySchema, record.Key,
             Timestamp: timestamp)
         { Headers = headers };
     }

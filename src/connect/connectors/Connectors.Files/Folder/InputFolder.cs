@@ -15,14 +15,14 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         [".tmp", ".temp", ".part", ".partial", ".filepart", ".crdownload", ".download", ".swp", ".lock"];
 
     /// <summary>A file that the last listing skipped because its name does not match; null for none.</summary>
-    public string? PassedOver { get; private set; }
+    public string? UnmatchedFile { get; private set; }
 
     /// <returns>The files, in the order in which they are to be read.</returns>
     /// <exception cref="IOException">The folder cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">The folder may not be read.</exception>
     public IReadOnlyList<FoundFile> List()
     {
-        PassedOver = null;
+        UnmatchedFile = null;
         var entries = new FileSystemEnumerable<FoundFile>(settings.Input, DescribeFile,
             new EnumerationOptions { RecurseSubdirectories = settings.WalksFolders, AttributesToSkip = default })
         {
@@ -58,7 +58,7 @@ internal sealed class InputFolder(SpoolSettings settings, IReadOnlyList<string> 
         var isMatch = settings.Pattern?.IsMatch(name) ?? (!isUnfinished && HasExpectedExtension(name));
         if (!isMatch && !isUnfinished)
         {
-            PassedOver = name;
+            UnmatchedFile = name;
         }
 
         return isMatch;

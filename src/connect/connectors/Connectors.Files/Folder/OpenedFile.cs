@@ -51,13 +51,13 @@ internal sealed class OpenedFile : IDisposable
     /// The number of the last record that is known to be sent or reported as dropped. Bad records up to it are not
     /// reported again.
     /// </summary>
-    public long Passed { get; set; }
+    public long LastHandledRecord { get; set; }
 
     /// <summary>
     /// Whether invalid bytes are replaced. If false, a file with invalid bytes is refused, so that the user can correct
     /// it before any of it is sent.
     /// </summary>
-    public bool MayBeDamaged { get; set; }
+    public bool ReplacesInvalidBytes { get; set; }
 
     public long ModifiedMs => new DateTimeOffset(Found.Modified).ToUnixTimeMilliseconds();
 

@@ -15,10 +15,10 @@ internal static class SpoolConfig
     public const string Finished = "finished.path";
     public const string Error = "error.path";
     public const string Pattern = "input.file.pattern";
-    public const string Walk = "input.path.walk.recursively";
+    public const string WalkRecursively = "input.path.walk.recursively";
     public const string Cleanup = "cleanup.policy";
     public const string KeepFolders = "cleanup.policy.maintain.relative.path";
-    public const string Halt = "halt.on.error";
+    public const string HaltOnError = "halt.on.error";
     public const string MinimumAge = "file.minimum.age.ms";
     public const string Order = "files.sort.attributes";
     public const string FlagExtension = "processing.file.extension";
@@ -83,7 +83,7 @@ internal static class SpoolConfig
             Group = "File System",
             FindProblem = FindPatternProblem,
         },
-        new(Walk, ConfigType.Boolean, "Whether the folders in the input folder are read too.")
+        new(WalkRecursively, ConfigType.Boolean, "Whether the folders in the input folder are read too.")
         {
             Default = "false",
             Importance = ConfigImportance.Low,
@@ -100,7 +100,7 @@ internal static class SpoolConfig
             Importance = ConfigImportance.Low,
             Group = "File System",
         },
-        new(Halt, ConfigType.Boolean, "Whether the task fails when a file cannot be read. Otherwise it goes on with the next file.")
+        new(HaltOnError, ConfigType.Boolean, "Whether the task fails when a file cannot be read. Otherwise it goes on with the next file.")
         {
             Default = "false",
             Importance = ConfigImportance.High,

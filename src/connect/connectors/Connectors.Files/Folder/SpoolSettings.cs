@@ -72,9 +72,9 @@ internal sealed record SpoolSettings(
         {
             BatchSize = config.GetInt(SpoolConfig.BatchSize),
             EmptyWait = config.GetMs(SpoolConfig.EmptyWait),
-            WalksFolders = config.GetBoolean(SpoolConfig.Walk),
+            WalksFolders = config.GetBoolean(SpoolConfig.WalkRecursively),
             KeepsFolders = config.GetBoolean(SpoolConfig.KeepFolders),
-            HaltsOnError = config.GetBoolean(SpoolConfig.Halt),
+            HaltsOnError = config.GetBoolean(SpoolConfig.HaltOnError),
             HasHeaders = config.GetString(SpoolConfig.Metadata).Equals("HEADERS", StringComparison.OrdinalIgnoreCase),
             FlagExtension = config.GetString(SpoolConfig.FlagExtension),
             Order =

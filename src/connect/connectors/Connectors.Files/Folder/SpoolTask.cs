@@ -38,8 +38,8 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     private string? _folderNote;
     private TimeSpan _listingTime;
     private string? _reportedRejectedFile;
-    private bool _mayHaveRejected = true;
-    private bool _isPrepared;
+    private bool _errorFolderMayHaveFiles = true;
+    private bool _isCleanupPrepared;
     private long _sentCount;
     private long _arrivedCount;
 
@@ -119,10 +119,10 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         var startTimestamp = Stopwatch.GetTimestamp();
         try
         {
-            if (!_isPrepared && !_context.IsPreview && Directory.Exists(_settings.Input))
+            if (!_isCleanupPrepared && !_context.IsPreview && Directory.Exists(_settings.Input))
             {
                 _cleanup.Prepare();
-                _isPrepared = true;
+                _isCleanupPrepared = true;
             }
 
             ReportRejectedFiles();
@@ -137,7 +137,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
 
             _listingTime = Stopwatch.GetElapsedTime(startTimestamp);
             string? notice = null;
-            if (_folder.PassedOver is { } name)
+            if (_folder.UnmatchedFile is { } name)
             {
                 notice = $"Files such as {name} are passed over: {SpoolConfig.Pattern} decides.";
             }
@@ -159,7 +159,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
     /// </summary>
     private void ReportRejectedFiles()
     {
-        if (!_mayHaveRejected)
+        if (!_errorFolderMayHaveFiles)
         {
             return;
         }
@@ -174,7 +174,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             _context.ReportStatus("refused", $"Refused files, such as {name}, lie in {_settings.Error}.");
         }
 
-        _mayHaveRejected = name is not null;
+        _errorFolderMayHaveFiles = name is not null;
         _reportedRejectedFile = name;
     }
 
@@ -239,7 +239,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
             }
 
             var start = RestoreProgress(file, offset);
-            file.MayBeDamaged = start > 0 || _settings.IsTolerant;
+            file.ReplacesInvalidBytes = start > 0 || _settings.IsTolerant;
             _notes.Report(found.Name, null);
             _cursor = new FileRecordCursor(file, _format.Open(file, _notes, cancellation), partition, _settings, start);
             return true;
@@ -279,7 +279,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         }
 
         var start = CountRecordsToSkip(offset, file);
-        file.Passed = Math.Max(start, offset.Passed);
+        file.LastHandledRecord = Math.Max(start, offset.Passed);
         if (start > 0)
         {
             file.Rules = offset.Rules;
@@ -322,7 +322,7 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         var records = new List<SourceRecord>();
         try
         {
-            while (records.Count < _settings.BatchSize && cursor.TakenBytes < MaxBatchBytes)
+            while (records.Count < _settings.BatchSize && cursor.BatchBytes < MaxBatchBytes)
             {
                 if (!cursor.TryRead(records))
                 {
@@ -331,18 +331,18 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
                 }
             }
 
-            cursor.TakenBytes = 0;
+            cursor.BatchBytes = 0;
         }
         catch (Exception e) when (e is DataException or InvalidDataException)
         {
             CloseFile();
-            RejectFile(cursor.File.Found, cursor.Place, e);
+            RejectFile(cursor.File.Found, cursor.CurrentOffset, e);
         }
         catch (IOException e)
         {
             CloseFile();
             _notes.Report(cursor.File.Name, $"The file cannot be read on, and is tried again: {e.Message}");
-            _states.Postpone(cursor.File.Found, cursor.Place, GetTimestampAfter(GracePeriod));
+            _states.Postpone(cursor.File.Found, cursor.CurrentOffset, GetTimestampAfter(GracePeriod));
         }
 
         return records;
@@ -355,13 +355,13 @@ internal sealed partial class SpoolTask(Func<ConfigValues, SpoolSettings, FileFo
         {
             // The file has changed, so its last record may be incomplete. That record is held back until the file is
             // opened again.
-            _states.Postpone(file, cursor.Place with { Passed = cursor.File.Passed }, Time.GetTimestamp());
+            _states.Postpone(file, cursor.CurrentOffset with { Passed = cursor.File.LastHandledRecord }, Time.GetTimestamp());
         }
         else
         {
             cursor.Finish(records);
             var staysInPlace = _settings.Cleanup == CleanupPolicy.NONE || _context.IsPreview;
-            _states.Finish(file, cursor.Place with { IsFinished = staysInPlace });
+            _states.Finish(file, cursor.CurrentOffset with { IsFinished = staysInPlace });
             if (!staysInPlace)
             {
                 _finishedFiles.Enqueue((file, _sentCount + records.Count));

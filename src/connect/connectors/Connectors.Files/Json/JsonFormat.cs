@@ -7,11 +7,11 @@ namespace Milena.Connectors.Files;
 /// <summary>Reads the objects of a JSON file as structs that share one schema.</summary>
 internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool isTolerant) : FileFormat
 {
-    public override IReadOnlyList<string> Endings => PlainJsonFormat.Names;
+    public override IReadOnlyList<string> Endings => PlainJsonFormat.FileExtensions;
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
+        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
         var inferenceNotes = isTolerant ? null : notes;
         var valueSchema = schemas.Value
             ?? InferSchema(file, encoding, new BadRecords(file, inferenceNotes, isTolerant, notices), cancellation);
@@ -39,7 +39,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         FileRecord CreateRecord(long number, ReadOnlyMemory<byte> json)
         {
-            using var document = JsonDocument.Parse(json, PlainJsonFormat.Lenient);
+            using var document = JsonDocument.Parse(json, PlainJsonFormat.LenientOptions);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
                 throw CreateNotAnObjectError();
@@ -69,7 +69,7 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 
         FileRecord AddToGuess(long number, ReadOnlyMemory<byte> json)
         {
-            using var document = JsonDocument.Parse(json, PlainJsonFormat.Lenient);
+            using var document = JsonDocument.Parse(json, PlainJsonFormat.LenientOptions);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
                 throw CreateNotAnObjectError();
@@ -87,19 +87,19 @@ internal sealed class JsonFormat(SchemaSettings schemas, Encoding? charset, bool
 /// </param>
 internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isTolerant) : FileFormat
 {
-    public static readonly IReadOnlyList<string> Names = [".json", ".jsonl", ".ndjson"];
+    public static readonly IReadOnlyList<string> FileExtensions = [".json", ".jsonl", ".ndjson"];
 
-    public static readonly JsonDocumentOptions Lenient = new()
+    public static readonly JsonDocumentOptions LenientOptions = new()
     {
         CommentHandling = JsonCommentHandling.Skip,
         AllowTrailingCommas = true,
     };
 
-    public override IReadOnlyList<string> Endings => Names;
+    public override IReadOnlyList<string> Endings => FileExtensions;
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
+        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
         var rounded = new RoundedNumbers();
         if (!isTolerant)
         {
@@ -115,7 +115,7 @@ internal sealed class PlainJsonFormat(Encoding? charset, bool areTexts, bool isT
 
         FileRecord CreateRecord(long number, ReadOnlyMemory<byte> json)
         {
-            using var document = JsonDocument.Parse(json, Lenient);
+            using var document = JsonDocument.Parse(json, LenientOptions);
             if (areTexts)
             {
                 return new FileRecord(number, json.Length, Schema.String, JsonData.ToCompactJson(document.RootElement));

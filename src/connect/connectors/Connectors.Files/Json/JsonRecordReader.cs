@@ -10,7 +10,7 @@ internal sealed partial class JsonRecordReader(
     OpenedFile file, Encoding encoding, BadRecords badRecords, Func<long, ReadOnlyMemory<byte>, FileRecord> make)
     : RecordReader
 {
-    private readonly JsonSplitter _values = new(Charsets.OpenText(file, encoding), file.Rules);
+    private readonly JsonSplitter _splitter = new(Charsets.OpenText(file, encoding), file.Rules);
     private long _recordNumber;
     private long _recordsToSkip;
 
@@ -23,7 +23,7 @@ internal sealed partial class JsonRecordReader(
             _recordNumber++;
             try
             {
-                if (!_values.TryRead(out var json))
+                if (!_splitter.TryRead(out var json))
                 {
                     badRecords.Report(FindCommentWarning());
                     record = default;
@@ -36,7 +36,7 @@ internal sealed partial class JsonRecordReader(
                     return true;
                 }
 
-                if (badRecords.ChecksSkipped)
+                if (badRecords.ValidatesSkippedRecords)
                 {
                     CreateRecord(json);
                 }
@@ -48,7 +48,7 @@ internal sealed partial class JsonRecordReader(
         }
     }
 
-    public override void Dispose() => _values.Dispose();
+    public override void Dispose() => _splitter.Dispose();
 
     /// <summary>
     /// Replaces each escaped lone surrogate with U+FFFD, because .NET rejects lone surrogates. Programs write them when
@@ -73,7 +73,7 @@ internal sealed partial class JsonRecordReader(
 
     private string? FindCommentWarning()
     {
-        if (_values.FirstComment is not { } line)
+        if (_splitter.FirstCommentLine is not { } line)
         {
             return null;
         }
@@ -89,7 +89,7 @@ internal sealed partial class JsonRecordReader(
         }
         catch (DataException e)
         {
-            throw new DataException($"line {_values.Line}: {e.Message}", e);
+            throw new DataException($"line {_splitter.Line}: {e.Message}", e);
         }
     }
 }

@@ -31,7 +31,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
     public long Line { get; private set; } = 1;
 
     /// <summary>The line of the first comment so far; null if there was none.</summary>
-    public long? FirstComment { get; private set; }
+    public long? FirstCommentLine { get; private set; }
 
     /// <param name="value">Valid until the next call.</param>
     /// <returns>False at the end of the input.</returns>
@@ -117,7 +117,7 @@ internal sealed class JsonSplitter(Stream text, ReadingRules rules) : IDisposabl
             var token = reader.TokenType;
             if (token == JsonTokenType.Comment)
             {
-                FirstComment ??= Line + _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n');
+                FirstCommentLine ??= Line + _buffer.AsSpan(_start, (int)reader.TokenStartIndex).Count((byte)'\n');
             }
 
             var endsValue = reader.CurrentDepth == 0

@@ -9,7 +9,7 @@ public sealed class FileStreamSourceConnector : SourceConnector
     internal const string File = "file";
     internal const string Topic = "topic";
     internal const string BatchSize = "batch.size";
-    internal const string Name = "filename";
+    internal const string PartitionKey = "filename";
 
     private IReadOnlyDictionary<string, string?> _settings = new Dictionary<string, string?>();
 
@@ -34,9 +34,9 @@ public sealed class FileStreamSourceConnector : SourceConnector
     public override void CheckOffset(
         IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
-        if (partition.Count != 1 || !partition.ContainsKey(Name))
+        if (partition.Count != 1 || !partition.ContainsKey(PartitionKey))
         {
-            throw new ConnectException($"The partition of this connector is {{\"{Name}\": \"...\"}}.");
+            throw new ConnectException($"The partition of this connector is {{\"{PartitionKey}\": \"...\"}}.");
         }
 
         if (offset is not null && offset.GetValueOrDefault(LineOffset.Key) is not >= 0L)
@@ -98,10 +98,10 @@ internal sealed class FileStreamSourceTask : SourceTask
         _path = config.GetString(FileStreamSourceConnector.File);
         _topic = config.GetString(FileStreamSourceConnector.Topic);
         _batchSize = config.GetInt(FileStreamSourceConnector.BatchSize);
-        _partition = new Dictionary<string, object?> { [FileStreamSourceConnector.Name] = _path };
+        _partition = new Dictionary<string, object?> { [FileStreamSourceConnector.PartitionKey] = _path };
         var offset = await context.FindOffsetAsync(_partition, cancellation);
         _progress.Position = offset?.GetValueOrDefault(LineOffset.Key) as long? ?? 0;
-        _progress.Print = offset?.GetValueOrDefault(LineOffset.PrintKey) as string;
+        _progress.Print = offset?.GetValueOrDefault(LineOffset.FingerprintKey) as string;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
@@ -205,7 +205,7 @@ internal sealed class FileStreamSourceTask : SourceTask
             throw new ConnectException($"{_path} is in {wide.WebName}, and this connector reads UTF-8. {Fix}");
         }
 
-        if (!_hasReportedEncoding && _reader!.FirstInvalid is { } position)
+        if (!_hasReportedEncoding && _reader!.FirstInvalidLinePosition is { } position)
         {
             _hasReportedEncoding = true;
             _context.ReportStatus(

@@ -14,7 +14,7 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
 
     public override RecordReader Open(OpenedFile file, FileNotes notes, CancellationToken cancellation)
     {
-        var encoding = Charsets.Of(file, charset, notes, out var notices, cancellation);
+        var encoding = Charsets.ResolveAndReportEncoding(file, charset, notes, out var notices, cancellation);
         return new Reader(
             file.Name, Charsets.OpenText(file, encoding), new BadRecords(file, notes, isTolerant, notices));
     }
@@ -34,7 +34,7 @@ internal sealed class LineFormat(Encoding? charset, bool isTolerant) : FileForma
                 _lineNumber++;
                 try
                 {
-                    if (!_lines.TryRead(out var line) && !_lines.TryReadRest(out line))
+                    if (!_lines.TryRead(out var line) && !_lines.TryReadUnterminatedLine(out line))
                     {
                         badRecords.Report();
                         record = default;

@@ -7,11 +7,11 @@ namespace Milena.Connectors.Files;
 internal sealed class LineOffset(long position, FileHead head) : IReadOnlyDictionary<string, object?>
 {
     public const string Key = "position";
-    public const string PrintKey = "milena_file";
+    public const string FingerprintKey = "milena_file";
 
     public int Count => 2;
 
-    public IEnumerable<string> Keys => [Key, PrintKey];
+    public IEnumerable<string> Keys => [Key, FingerprintKey];
 
     public IEnumerable<object?> Values => Keys.Select(key => this[key]);
 
@@ -28,14 +28,14 @@ internal sealed class LineOffset(long position, FileHead head) : IReadOnlyDictio
         }
     }
 
-    public bool ContainsKey(string key) => key is Key or PrintKey;
+    public bool ContainsKey(string key) => key is Key or FingerprintKey;
 
     public bool TryGetValue(string key, out object? value)
     {
         value = key switch
         {
             Key => position,
-            PrintKey => head.GetFingerprintBefore(position),
+            FingerprintKey => head.GetFingerprintBefore(position),
             _ => null,
         };
         return value is not null;

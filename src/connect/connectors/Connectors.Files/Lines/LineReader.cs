@@ -18,13 +18,13 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     private int _end;
 
     /// <summary>How many unread bytes are already known to contain no line break.</summary>
-    private int _searched;
+    private int _searchedLength;
 
     /// <summary>The position after the last line that was read.</summary>
     public long Position { get; private set; } = position;
 
     /// <summary>The position of the first line that was not valid UTF-8; null if all lines were valid.</summary>
-    public long? FirstInvalid { get; private set; }
+    public long? FirstInvalidLinePosition { get; private set; }
 
     /// <returns>False if no complete line is available yet.</returns>
     /// <exception cref="InvalidDataException">A line is too long.</exception>
@@ -33,23 +33,23 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
         while (true)
         {
             var rest = _buffer.AsSpan(_start, _end - _start);
-            var lineBreak = rest[_searched..].IndexOf((byte)'\n');
+            var lineBreak = rest[_searchedLength..].IndexOf((byte)'\n');
             if (lineBreak >= 0)
             {
-                var length = _searched + lineBreak;
+                var length = _searchedLength + lineBreak;
                 var bytes = rest[..length];
                 var content = bytes.EndsWith((byte)'\r') ? bytes[..^1] : bytes;
                 line = Utf8.GetString(content);
-                if (FirstInvalid is null && !System.Text.Unicode.Utf8.IsValid(bytes))
+                if (FirstInvalidLinePosition is null && !System.Text.Unicode.Utf8.IsValid(bytes))
                 {
-                    FirstInvalid = Position;
+                    FirstInvalidLinePosition = Position;
                 }
 
                 Consume(length + 1);
                 return true;
             }
 
-            _searched = rest.Length;
+            _searchedLength = rest.Length;
             if (!TryFillBuffer())
             {
                 line = "";
@@ -59,7 +59,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     }
 
     /// <summary>Reads the last line of a complete file, if that line has no line break.</summary>
-    public bool TryReadRest(out string line)
+    public bool TryReadUnterminatedLine(out string line)
     {
         var length = _end - _start;
         line = Utf8.GetString(_buffer.AsSpan(_start, length));
@@ -90,7 +90,7 @@ internal sealed class LineReader(Stream stream, int maxLineBytes, long position 
     {
         Position += count;
         _start += count;
-        _searched = 0;
+        _searchedLength = 0;
     }
 
     /// <returns>False at the end of the file.</returns>

@@ -9,7 +9,7 @@ namespace Milena.Connectors.Files;
 /// </summary>
 internal sealed class AvroSamples
 {
-    private const string Arguments = "arg.properties";
+    private const string ArgumentsProperty = "arg.properties";
     private const int MaxDepth = 32;
 
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
@@ -68,7 +68,7 @@ internal sealed class AvroSamples
         {
             JsonValueKind.String => ParseTypeByName(type.GetString()!, type, arguments),
             JsonValueKind.Array => ParseUnion(type, arguments),
-            JsonValueKind.Object => ParseTypeObject(type, FindProperty(type, Arguments) ?? arguments),
+            JsonValueKind.Object => ParseTypeObject(type, FindProperty(type, ArgumentsProperty) ?? arguments),
             _ => throw new FormatException($"{type} is no type"),
         };
         _depth--;
@@ -159,7 +159,7 @@ internal sealed class AvroSamples
     private (string Name, Part Part) ParseField(JsonElement field)
     {
         var name = field.GetProperty("name").GetString()!;
-        return (name, ParseType(field.GetProperty("type"), FindProperty(field, Arguments) ?? default));
+        return (name, ParseType(field.GetProperty("type"), FindProperty(field, ArgumentsProperty) ?? default));
     }
 
     private Part ParseRecord(JsonElement type, SampleArguments hints)

@@ -86,7 +86,7 @@ internal static class CompanySamples
                 ["latitude"] = Math.Round(30 + (random.NextDouble() * 18), 6),
                 ["longitude"] = Math.Round(-120 + (random.NextDouble() * 45), 6),
             },
-            Step(number, 60_000), // ts
+            TimeAtStep(number, 60_000), // ts
         ]);
 
     private static SampleKind DefineFleetMgmtSensors() => SampleKind.Of(
@@ -161,7 +161,7 @@ internal static class CompanySamples
             random.Between(1, PersonCount), // customer_id
             random.Pick("quote_requested", "claim_filed", "policy_viewed"), // activity_type
             Math.Round(random.NextDouble(), 3), // propensity_to_churn
-            random.Address(), // ip_address
+            random.IpAddress(), // ip_address
         ]);
 
     private static SampleKind DefineGamingGames() => SampleKind.Of(
@@ -172,7 +172,7 @@ internal static class CompanySamples
         [
             random.Between(1000, 5000), // id
             $"{random.Pick("Frozen", "Sunken", "Hidden", "Burning")} {random.Pick("Harbour", "Mine", "Tower")}",
-            Step(number, 60_000), // created_date
+            TimeAtStep(number, 60_000), // created_date
         ]);
 
     private static SampleKind DefineGamingPlayers() => SampleKind.Of(
@@ -186,7 +186,7 @@ internal static class CompanySamples
             [
                 person.Number, // player_id
                 person.FullName, // player_name
-                person.Traits().Address(), // ip
+                person.Traits().IpAddress(), // ip
             ];
         });
 
@@ -253,6 +253,6 @@ internal static class CompanySamples
         [
             random.Between(1000, 1099), // employee_id
             random.Between(1, 20) * 5, // bonus
-            Step(random.NextInt64(365), 86_400_000), // ts
+            TimeAtStep(random.NextInt64(365), 86_400_000), // ts
         ]);
 }

@@ -9,14 +9,14 @@ namespace Milena.Connectors.Files;
 public sealed class DatagenConnector : SourceConnector
 {
     internal const string Topic = "kafka.topic";
-    internal const string Kind = "quickstart";
+    internal const string Quickstart = "quickstart";
     internal const string SchemaText = "schema.string";
     internal const string SchemaFile = "schema.filename";
     internal const string KeyField = "schema.keyfield";
-    internal const string Pause = "max.interval";
-    internal const string Count = "iterations";
+    internal const string MaxInterval = "max.interval";
+    internal const string Iterations = "iterations";
     internal const string Seed = "random.seed";
-    internal const string Task = "task.id";
+    internal const string TaskId = "task.id";
 
     private static readonly Dictionary<string, SampleKind> Kinds = ShopSamples.All
         .Concat(WebSamples.All)
@@ -29,7 +29,7 @@ public sealed class DatagenConnector : SourceConnector
     public override ConfigDefinition Config { get; } =
     [
         new(Topic, ConfigType.String, "Topic to write to") { IsRequired = true, Importance = ConfigImportance.High },
-        new(Kind, ConfigType.String, "What the records are about.")
+        new(Quickstart, ConfigType.String, "What the records are about.")
         {
             Default = "orders",
             Importance = ConfigImportance.High,
@@ -43,12 +43,12 @@ public sealed class DatagenConnector : SourceConnector
         },
         new(SchemaFile, ConfigType.String, "The file with such a schema.") { IsPath = true, Importance = ConfigImportance.High },
         new(KeyField, ConfigType.String, "The field that is also the record's key. Left out, it is the one that tells the things apart."),
-        new(Pause, ConfigType.Long, "The longest pause between two records, in ms.")
+        new(MaxInterval, ConfigType.Long, "The longest pause between two records, in ms.")
         {
             Default = "500",
             FindProblem = value => (long)value < 0 ? "Write a number of at least 0" : null,
         },
-        new(Count, ConfigType.Long, "How many records each task makes before it stops. With 0 or less, it never stops.") { Default = "-1" },
+        new(Iterations, ConfigType.Long, "How many records each task makes before it stops. With 0 or less, it never stops.") { Default = "-1" },
         new(Seed, ConfigType.Long,
             "Makes the records repeatable: a connector with the same seed makes the same records again, and each of its tasks different ones."),
     ];
@@ -75,7 +75,7 @@ public sealed class DatagenConnector : SourceConnector
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
         new([.. Enumerable.Range(0, max)
-            .Select(index => new Dictionary<string, string?>(_settings) { [Task] = index.ToString(CultureInfo.InvariantCulture) })]);
+            .Select(index => new Dictionary<string, string?>(_settings) { [TaskId] = index.ToString(CultureInfo.InvariantCulture) })]);
 
     public override SourceTask CreateTask() => new DatagenTask();
 
@@ -110,7 +110,7 @@ public sealed class DatagenConnector : SourceConnector
             return AvroSamples.Read(SchemaFile, ReadSchemaFile(file, reportNotice));
         }
 
-        return Kinds[config.GetString(Kind)];
+        return Kinds[config.GetString(Quickstart)];
     }
 
     private static string FindInvalidSetting(ConfigException error)
@@ -151,15 +151,15 @@ internal sealed class DatagenTask : SourceTask
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        var task = long.Parse(config.Settings.GetValueOrDefault(DatagenConnector.Task) ?? "0", CultureInfo.InvariantCulture);
+        var task = long.Parse(config.Settings.GetValueOrDefault(DatagenConnector.TaskId) ?? "0", CultureInfo.InvariantCulture);
         _topic = config.GetString(DatagenConnector.Topic);
         _kind = DatagenConnector.ResolveKind(config);
-        _maxPauseMs = config.GetLong(DatagenConnector.Pause);
-        _maxIterations = config.GetLong(DatagenConnector.Count);
+        _maxPauseMs = config.GetLong(DatagenConnector.MaxInterval);
+        _maxIterations = config.GetLong(DatagenConnector.Iterations);
         var hasSeed = config.Find(DatagenConnector.Seed) is not null;
         var baseSeed = hasSeed ? config.GetLong(DatagenConnector.Seed) : Random.Shared.NextInt64(int.MaxValue);
         _seed = baseSeed + task;
-        _partition = new Dictionary<string, object?> { [DatagenConnector.Task] = task };
+        _partition = new Dictionary<string, object?> { [DatagenConnector.TaskId] = task };
         var offset = await context.FindOffsetAsync(_partition, cancellation);
         _nextIteration = offset?.GetValueOrDefault(Iteration) as long? ?? 0;
     }

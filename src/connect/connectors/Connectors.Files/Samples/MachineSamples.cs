@@ -119,14 +119,14 @@ internal static class MachineSamples
                 random.Pick("daemon", "auth", "local0"), // facility
                 random.Between(0, 7), // severity
                 program, // appName
-                random.Address(), // remoteAddress
+                random.IpAddress(), // remoteAddress
                 $"{program}: {message}", // rawMessage
                 random.Between(300, 32_767).ToString(CultureInfo.InvariantCulture), // processId
                 random.Between(100, 999).ToString(CultureInfo.InvariantCulture), // messageId
                 random.Letters(LowercaseLetters, 5), // deviceVendor
                 random.Letters(LowercaseLetters, 5), // deviceProduct
                 $"{random.Between(1, 5)}.0", // deviceVersion
-                EpochMs(Step(number, 250)), // ts
+                EpochMs(TimeAtStep(number, 250)), // ts
             ];
         });
 

@@ -57,15 +57,15 @@ internal static class SampleParts
         }
     });
 
-    public static string Address(this Random random) => $"{random.Between(1, 223)}.{random.Next(256)}.{random.Next(256)}.{random.Between(1, 254)}";
+    public static string IpAddress(this Random random) => $"{random.Between(1, 223)}.{random.Next(256)}.{random.Next(256)}.{random.Between(1, 254)}";
 
     /// <summary>Evenly spaced times from the start of the sample year.</summary>
-    public static DateTime Step(long number, int milliseconds) => YearStart.AddMilliseconds(number * milliseconds);
+    public static DateTime TimeAtStep(long number, int milliseconds) => YearStart.AddMilliseconds(number * milliseconds);
 
     public static long EpochMs(DateTime time) => new DateTimeOffset(time).ToUnixTimeMilliseconds();
 
     /// <summary>A random time in the sample year, in milliseconds since 1970.</summary>
-    public static long TimeMs(this Random random) => EpochMs(Step(random.NextInt64(DaysOfYear * TimeSpan.MillisecondsPerDay), 1));
+    public static long TimeMs(this Random random) => EpochMs(TimeAtStep(random.NextInt64(DaysOfYear * TimeSpan.MillisecondsPerDay), 1));
 
     public static DateOnly Day(this Random random) => DateOnly.FromDateTime(YearStart).AddDays(random.Next(DaysOfYear));
 }

@@ -10,7 +10,7 @@ internal sealed partial class SampleText
     private const int MaxRepeats = 1000;
     private const string Letters = "abcdefghijklmnopqrstuvwxyz";
 
-    private readonly Chance _chance = new();
+    private readonly Chance _forwardingRandom = new();
 
     public Func<long, Random, string> CreateGenerator(SampleArguments arguments)
     {
@@ -55,7 +55,7 @@ internal sealed partial class SampleText
         Xeger generator;
         try
         {
-            generator = new Xeger(regex, _chance);
+            generator = new Xeger(regex, _forwardingRandom);
         }
         catch (ArgumentException e)
         {
@@ -64,7 +64,7 @@ internal sealed partial class SampleText
 
         return (_, random) =>
         {
-            _chance.Source = random;
+            _forwardingRandom.Source = random;
             return generator.Generate();
         };
     }

@@ -202,7 +202,7 @@ internal static class ShopSamples
             (int)number + 1000, // order_id
             ShoeId(random.Next(ShoeCount)), // product_id
             CustomerId(random.Next(ShoeCustomerCount)), // customer_id
-            Step(number, 60_000), // ts
+            TimeAtStep(number, 60_000), // ts
         ]);
 
     private static SampleKind DefineShoeClickstream() => SampleKind.Of(
@@ -215,8 +215,8 @@ internal static class ShopSamples
             CustomerId(random.Next(ShoeCustomerCount)), // user_id
             random.Between(2, 180), // view_time
             $"https://www.example.com/product/{random.Letters("abcdefghijklmnopqrstuvwxyz", 5)}", // page_url
-            random.Address(), // ip
-            Step(number, 6000), // ts
+            random.IpAddress(), // ip
+            TimeAtStep(number, 6000), // ts
         ]);
 
     private static SampleKind DefinePizzaOrders() => SampleKind.Of(

@@ -19,7 +19,7 @@ internal static class WebSamples
         "My bag took another route", "Boarding was quick for once", "More room for the knees, please", "Best landing in years",
     ];
 
-    private static readonly Field[] User = [Long("registertime"), Text("userid"), Text("regionid"), Text("gender")];
+    private static readonly Field[] UserFields = [Long("registertime"), Text("userid"), Text("regionid"), Text("gender")];
 
     public static IReadOnlyDictionary<string, SampleKind> All { get; } = new Dictionary<string, SampleKind>
     {
@@ -35,14 +35,14 @@ internal static class WebSamples
     private static SampleKind DefineUsers() => SampleKind.Of(
         "ksql.users",
         keyField: "userid",
-        User,
+        UserFields,
         (_, random) => GenerateUser(random));
 
     private static SampleKind DefineUsersWithContacts() => SampleKind.Of(
         "ksql.users",
         keyField: "userid",
         [
-            .. User,
+            .. UserFields,
             new("interests", Schema.OfArray(Schema.String)),
             new("contactinfo", Schema.OfMap(Schema.String, Schema.String)),
         ],
@@ -92,7 +92,7 @@ internal static class WebSamples
             random.Between(1, 20), // user_id
             random.Between(1, 5), // stars
             random.Between(1, 9999), // route_id
-            EpochMs(Step(number, 1000)), // rating_time
+            EpochMs(TimeAtStep(number, 1000)), // rating_time
             random.Pick("app", "browser", "kiosk", "email", "app-test"), // channel
             random.Pick(Opinions), // message
         ]);
@@ -117,7 +117,7 @@ internal static class WebSamples
             var now = DateTimeOffset.UtcNow;
             return
             [
-                random.Address(), // ip
+                random.IpAddress(), // ip
                 random.Between(1, 40), // userid
                 "-", // remote_user
                 now.ToString("dd/MMM/yyyy:HH:mm:ss +0000", CultureInfo.InvariantCulture), // time

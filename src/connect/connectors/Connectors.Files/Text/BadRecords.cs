@@ -24,7 +24,7 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
     /// Whether the reader must also check the records that it skips because an earlier run has read them. After a
     /// restart, the count of bad records then still covers the whole file.
     /// </summary>
-    public bool ChecksSkipped => isTolerant;
+    public bool ValidatesSkippedRecords => isTolerant;
 
     /// <param name="cause">
     /// The error. If the reader knows the position, the message has the form "file name, position: reason".
@@ -41,9 +41,9 @@ internal sealed partial class BadRecords(OpenedFile file, FileNotes? notes, bool
             throw cause;
         }
 
-        if (number > file.Passed && notes is not null)
+        if (number > file.LastHandledRecord && notes is not null)
         {
-            file.Passed = number;
+            file.LastHandledRecord = number;
             var colon = -1;
             if (cause.Message.StartsWith($"{file.Name}, ", StringComparison.Ordinal))
             {

@@ -49,7 +49,7 @@ internal static class Charsets
     /// <summary>
     /// Finds the character set of a JSON or text file, and puts the notice about it into the status at once.
     /// </summary>
-    public static Encoding Of(
+    public static Encoding ResolveAndReportEncoding(
         OpenedFile file,
         Encoding? given,
         FileNotes notes,
@@ -100,7 +100,7 @@ internal static class Charsets
 
     private static (Encoding, string?) GuessEncoding(OpenedFile file, string setting, CancellationToken cancellation)
     {
-        RejectDocuments(file);
+        RejectBinaryDocuments(file);
         try
         {
             var guess = EncodingGuess.Of(file.OpenContent, DetectCodePage, cancellation);
@@ -116,7 +116,7 @@ internal static class Charsets
             // With a detector, the guess fails only for UTF-8 with invalid bytes. No character set reads all of such a
             // file correctly.
             if (InvalidUtf8.Find(file.OpenContent, cancellation) is { } invalid
-                && (invalid.IsCutOff || file.MayBeDamaged))
+                && (invalid.IsCutOff || file.ReplacesInvalidBytes))
             {
                 return (DamagedUtf8, DescribeDamage(invalid));
             }
@@ -152,7 +152,7 @@ internal static class Charsets
         return $"It has bytes that are not UTF-8, first in line {invalid.Line}. They are read as U+FFFD: save the whole file as UTF-8.";
     }
 
-    private static void RejectDocuments(OpenedFile file)
+    private static void RejectBinaryDocuments(OpenedFile file)
     {
         using var content = file.OpenContent();
         Span<byte> start = stackalloc byte[4];

@@ -54,14 +54,14 @@ internal sealed class DateNotations
     {
         _formats = [.. given.Select(DateNotation.FromJavaPattern), .. BuiltInFormats];
         _zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zone));
-        GivenCount = given.Count;
+        UserFormatCount = given.Count;
         All = _formats.Length >= 64 ? ulong.MaxValue : (1UL << _formats.Length) - 1;
     }
 
     /// <summary>The set of all formats.</summary>
     public ulong All { get; }
 
-    private int GivenCount { get; }
+    private int UserFormatCount { get; }
 
     /// <summary>Returns the candidate formats in which the text is a date.</summary>
     public ulong Match(ulong candidates, ReadOnlySpan<byte> text)
@@ -96,7 +96,7 @@ internal sealed class DateNotations
         {
             var index = BitOperations.TrailingZeroCount(rest);
             var format = _formats[index];
-            if (index < GivenCount || format.Order is null)
+            if (index < UserFormatCount || format.Order is null)
             {
                 return format;
             }
@@ -127,7 +127,7 @@ internal sealed class DateNotations
     }
 
     /// <summary>Whether this format comes from the user's settings.</summary>
-    public bool IsGiven(DateNotation format) => Array.IndexOf(_formats, format) < GivenCount;
+    public bool IsUserFormat(DateNotation format) => Array.IndexOf(_formats, format) < UserFormatCount;
 
     /// <summary>Explains why a text was not read as a date. The result follows the quoted text in a message.</summary>
     public string ExplainFailure(ReadOnlySpan<byte> text)

@@ -217,10 +217,10 @@ internal static class NumberNotation
         }
 
         // Up to 17 digits are accepted if a double prints the same digits: programs write doubles that way.
-        return significant <= MaxExactDigits || (significant <= MaxRoundTripDigits && IsWrittenAs(value, number));
+        return significant <= MaxExactDigits || (significant <= MaxRoundTripDigits && FormatsWithSameDigits(value, number));
     }
 
-    private static bool IsWrittenAs(double value, ReadOnlySpan<byte> text)
+    private static bool FormatsWithSameDigits(double value, ReadOnlySpan<byte> text)
     {
         Span<byte> written = stackalloc byte[32];
         return value.TryFormat(written, out var length, default, CultureInfo.InvariantCulture)

@@ -66,13 +66,13 @@ internal sealed record SchemaSettings(
             return FieldTypes.None;
         }
 
-        return KeepsSchemas(config.Settings) ? FieldTypes.All : FieldTypes.Plain;
+        return ConverterWritesSchemas(config.Settings) ? FieldTypes.All : FieldTypes.Plain;
     }
 
     /// <summary>
     /// Whether the converter writes schemas. Without its schema, a date would arrive as a bare number.
     /// </summary>
-    private static bool KeepsSchemas(IReadOnlyDictionary<string, string?> settings)
+    private static bool ConverterWritesSchemas(IReadOnlyDictionary<string, string?> settings)
     {
         var converter = settings.GetValueOrDefault("value.converter");
         var hasSchemas = settings.GetValueOrDefault("value.converter.schemas.enable");

@@ -27,7 +27,7 @@ internal static class WrittenSchema
     {
         try
         {
-            using var json = JsonDocument.Parse(text, PlainJsonFormat.Lenient);
+            using var json = JsonDocument.Parse(text, PlainJsonFormat.LenientOptions);
             var schema = Read(json.RootElement, "the schema");
             if (schema.Type != SchemaType.Struct)
             {

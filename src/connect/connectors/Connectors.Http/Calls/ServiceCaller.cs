@@ -60,7 +60,7 @@ internal sealed class ServiceCaller : IDisposable
     }
 
     /// <summary>Returns the scheme, host and port of a URL.</summary>
-    public static string ServiceOf(Uri address) =>
+    public static string GetOrigin(Uri address) =>
         address.GetComponents(UriComponents.SchemeAndServer, UriFormat.UriEscaped);
 
     /// <returns>The response, whatever its status.</returns>
@@ -120,7 +120,7 @@ internal sealed class ServiceCaller : IDisposable
         if (keepsBody && call.Body is not null && !isSameService)
         {
             throw new ConnectException(
-                $"{response.Service} redirects to {ServiceOf(location)}. Only requests without a body are sent to another host: set that address.");
+                $"{response.Service} redirects to {GetOrigin(location)}. Only requests without a body are sent to another host: set that address.");
         }
 
         var method = keepsBody || call.Method == HttpMethod.Head ? call.Method : HttpMethod.Get;
@@ -144,7 +144,7 @@ internal sealed class ServiceCaller : IDisposable
     private async Task<(HttpResponse Response, Uri? Location)> SendOnceAsync(
         HttpCall call, bool isOriginalService, CancellationToken cancellation)
     {
-        var service = ServiceOf(call.Address);
+        var service = GetOrigin(call.Address);
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         deadline.CancelAfter(_options.ConnectTimeout + _options.ResponseTimeout);
         try

@@ -14,8 +14,8 @@ public sealed class HttpSinkConnector : SinkConnector
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation) => new(
     [
-        .. ConfigChecks.ProblemsOf(SinkKeys.Url, () => SinkSettings.From(config)),
-        .. ConfigChecks.ProblemsOf(SinkKeys.AuthType, () => SinkSettings.Connect(config).Dispose()),
+        .. ConfigChecks.CatchProblems(SinkKeys.Url, () => SinkSettings.From(config)),
+        .. ConfigChecks.CatchProblems(SinkKeys.AuthType, () => SinkSettings.CreateCaller(config).Dispose()),
     ]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)

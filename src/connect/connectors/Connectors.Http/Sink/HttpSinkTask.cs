@@ -11,7 +11,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
     private SinkSettings _settings = null!;
     private SinkRequests _requests = null!;
     private ServiceCaller _caller = null!;
-    private int _failures;
+    private int _consecutiveFailures;
 
     protected override string Destination => "the service";
 
@@ -24,7 +24,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
     protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
         _settings = SinkSettings.From(config);
-        _caller = SinkSettings.Connect(config);
+        _caller = SinkSettings.CreateCaller(config);
         _requests = new SinkRequests(_settings);
         return Task.CompletedTask;
     }
@@ -90,13 +90,13 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
         }
         catch (BatchRejectedException)
         {
-            _failures = 0;
+            _consecutiveFailures = 0;
             throw;
         }
-        catch (RetriableException e) when (_failures < (_settings.Retries ?? int.MaxValue))
+        catch (RetriableException e) when (_consecutiveFailures < (_settings.Retries ?? int.MaxValue))
         {
-            _failures++;
-            var backoff = HttpRetry.Backoff(_settings.Backoff, _failures);
+            _consecutiveFailures++;
+            var backoff = HttpRetry.Backoff(_settings.Backoff, _consecutiveFailures);
             var delay = backoff > e.RetryAfter ? backoff : e.RetryAfter;
             throw new RetriableException(e.Message, e) { RetryAfter = delay };
         }
@@ -105,7 +105,7 @@ internal sealed class HttpSinkTask() : BatchSinkTask("service")
             throw new ConnectException($"Tried {_settings.Retries + 1} times ({SinkKeys.Retries}): {e.Message}", e);
         }
 
-        _failures = 0;
+        _consecutiveFailures = 0;
     }
 
     private void ThrowIfFailed(HttpResponse response)

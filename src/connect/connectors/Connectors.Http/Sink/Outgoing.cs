@@ -96,7 +96,7 @@ internal sealed class SinkRequests(SinkSettings settings)
 
     private static string FillTemplate(Template template, SinkRecord record, Func<string, string> escape)
     {
-        if (!template.UsesOffset)
+        if (!template.HasPlaceholders)
         {
             return template.Text;
         }

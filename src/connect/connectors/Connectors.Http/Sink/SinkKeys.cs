@@ -8,14 +8,14 @@ internal static class SinkKeys
     public const string Url = "http.url";
     public const string ApiUrl = "http.api.url";
     public const string Method = "request.method";
-    public const string MoreHeaders = "http.headers.additional";
+    public const string AdditionalHeaders = "http.headers.additional";
     public const string MediaType = "http.headers.content.type";
     public const string Headers = "headers";
     public const string HeaderSeparator = "header.separator";
     public const string SecretHeaders = "sensitive.headers";
     public const string IdempotencyHeader = "http.idempotency.header";
     public const string AuthType = "http.authorization.type";
-    public const string OtherAuthType = "auth.type";
+    public const string ConfluentAuthType = "auth.type";
     public const string StaticAuth = "http.headers.authorization";
     public const string User = "connection.user";
     public const string Secret = "connection.password";
@@ -62,7 +62,7 @@ internal static class SinkKeys
             Group = "Request",
             AllowedValues = ["POST", "PUT", "PATCH", "DELETE"]
         },
-        new(MoreHeaders, ConfigType.String, "Headers: name:value,name2:value2.") { Default = "", Group = "Request" },
+        new(AdditionalHeaders, ConfigType.String, "Headers: name:value,name2:value2.") { Default = "", Group = "Request" },
         new(Headers, ConfigType.String, "Headers: name:value|name2:value2.") { Default = "", Group = "Request" },
         new(HeaderSeparator, ConfigType.String, "What stands between them.")
         {
@@ -89,7 +89,7 @@ internal static class SinkKeys
             Group = "Authentication",
             AllowedValues = ["none", "static", "basic", "oauth2"]
         },
-        new(OtherAuthType, ConfigType.String, "The same, with the words of Confluent's connector.")
+        new(ConfluentAuthType, ConfigType.String, "The same, with the words of Confluent's connector.")
         {
             Group = "Authentication", AllowedValues = ["NONE", "BASIC", "BEARER", "OAUTH2"]
         },

@@ -72,7 +72,7 @@ internal sealed record SinkSettings(
     }
 
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
-    public static ServiceCaller Connect(ConfigValues config)
+    public static ServiceCaller CreateCaller(ConfigValues config)
     {
         var timeout = ReadRequestTimeout(config);
         var proxy = CreateProxy(config);
@@ -95,7 +95,7 @@ internal sealed record SinkSettings(
     {
         var configuredSeparator = config.GetString(SinkKeys.HeaderSeparator)[0];
         var headers = new List<KeyValuePair<string, Template>>();
-        AddHeaders(SinkKeys.MoreHeaders, ',');
+        AddHeaders(SinkKeys.AdditionalHeaders, ',');
         AddHeaders(SinkKeys.Headers, configuredSeparator);
         AddHeaders(SinkKeys.SecretHeaders, configuredSeparator);
         return headers;
@@ -174,7 +174,7 @@ internal sealed record SinkSettings(
     }
 
     private static Authorization CreateAuthorization(ConfigValues config, HttpCallerOptions options) =>
-        (config.Find(SinkKeys.AuthType) ?? config.Find(SinkKeys.OtherAuthType))?.ToLowerInvariant() switch
+        (config.Find(SinkKeys.AuthType) ?? config.Find(SinkKeys.ConfluentAuthType))?.ToLowerInvariant() switch
         {
             "static" => Authorization.Fixed(config.GetString(SinkKeys.StaticAuth)),
             "basic" => Authorization.Basic(config.GetString(SinkKeys.User), config.Find(SinkKeys.Secret) ?? ""),

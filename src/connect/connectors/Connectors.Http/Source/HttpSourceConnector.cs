@@ -30,7 +30,7 @@ public sealed class HttpSourceConnector : SourceConnector
 
         return new(problems);
 
-        void CheckSetting(string setting, Action read) => problems.AddRange(ConfigChecks.ProblemsOf(setting, read));
+        void CheckSetting(string setting, Action read) => problems.AddRange(ConfigChecks.CatchProblems(setting, read));
     }
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)

@@ -58,7 +58,7 @@ internal sealed class HttpSourceTask : SourceTask
 
         string? warning = null;
         var sendsOffsetInRequest = _reader.HasProperties && _request.UsesOffset;
-        if (!_reader.HasTimes && !sendsOffsetInRequest && filter != SeenFilter.None)
+        if (!_reader.HasTimestamps && !sendsOffsetInRequest && filter != SeenFilter.None)
         {
             warning = $"All records of each response are sent: without a timestamp in {SourceKeys.OffsetPointers}, new ones are not known.";
         }

@@ -10,7 +10,7 @@ internal static class Moments
     /// <summary>
     /// Smaller numbers are seconds since 1970, larger ones milliseconds. As seconds, this limit is in the year 5138.
     /// </summary>
-    private const decimal FirstMilliseconds = 100_000_000_000;
+    private const decimal MillisecondsThreshold = 100_000_000_000;
 
     private const decimal Year1EpochMs = -62_135_596_800_000;
     private const decimal Year10000EpochMs = 253_402_300_800_000;
@@ -42,7 +42,7 @@ internal static class Moments
             CultureInfo.InvariantCulture,
             out var number))
         {
-            var milliseconds = Math.Abs(number) < FirstMilliseconds ? number * 1000 : number;
+            var milliseconds = Math.Abs(number) < MillisecondsThreshold ? number * 1000 : number;
             if (milliseconds is <= Year1EpochMs or >= Year10000EpochMs)
             {
                 return false;

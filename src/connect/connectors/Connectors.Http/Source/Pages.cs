@@ -9,7 +9,7 @@ internal sealed class Pages(ConfigValues config)
     private readonly JsonPointer? _nextPointer = config.Find(SourceKeys.NextPointer) is { Length: > 0 } pointer
         ? JsonPointer.Parse(pointer)
         : null;
-    private readonly bool _usesHeader = config.GetBoolean(SourceKeys.NextHeader);
+    private readonly bool _usesLinkHeader = config.GetBoolean(SourceKeys.NextHeader);
     private readonly string? _nextParam = config.Find(SourceKeys.NextParam);
     private readonly string? _offsetParam = config.Find(SourceKeys.OffsetParam);
     private readonly string? _numberParam = config.Find(SourceKeys.NumberParam);
@@ -97,7 +97,7 @@ internal sealed class Pages(ConfigValues config)
     {
         if (string.IsNullOrEmpty(linkInBody) || !Uri.TryCreate(response.Address, linkInBody, out var link))
         {
-            link = _usesHeader ? response.NextLink : null;
+            link = _usesLinkHeader ? response.NextLink : null;
         }
 
         if (link is null)
@@ -116,7 +116,7 @@ internal sealed class Pages(ConfigValues config)
         if (!Addresses.AreSameService(response.Address, link))
         {
             throw new ConnectException(
-                $"{response.Service} names a next page at another service, {ServiceCaller.ServiceOf(link)}. "
+                $"{response.Service} names a next page at another service, {ServiceCaller.GetOrigin(link)}. "
                 + "It would get the headers of the requests, and is not asked.");
         }
 

@@ -20,7 +20,7 @@ internal sealed class Position
 
     private static readonly Dictionary<string, string?> NoProperties = [];
 
-    private readonly Dictionary<long, int> _counts = [];
+    private readonly Dictionary<long, int> _countsByHash = [];
     private readonly string? _seenKey;
     private long[] _seenHashes = [];
     private int _seenCount;
@@ -73,7 +73,7 @@ internal sealed class Position
     /// <summary>How many records equal to this one were seen with this timestamp.</summary>
     public int CountSeen(Item item)
     {
-        if (_counts.TryGetValue(item.Hash, out var count))
+        if (_countsByHash.TryGetValue(item.Hash, out var count))
         {
             return count;
         }
@@ -122,7 +122,7 @@ internal sealed class Position
         }
 
         _seenHashes[_seenCount++] = hash;
-        _counts[hash] = _counts.GetValueOrDefault(hash) + 1;
+        _countsByHash[hash] = _countsByHash.GetValueOrDefault(hash) + 1;
     }
 
     /// <summary>

@@ -47,17 +47,17 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
     public DateTimeOffset? Time => _position.Time;
 
     /// <summary>Whether a list with several pages is being read.</summary>
-    public bool IsWithinList { get; private set; }
+    public bool IsReadingPagedList { get; private set; }
 
     /// <param name="hasMore">Whether the service has another page of the same list.</param>
     /// <param name="isComplete">Whether this page shows that the remaining pages hold only known records.</param>
     public IReadOnlyList<NewItem> TakeNewItems(IReadOnlyList<Item> items, bool hasMore, out bool isComplete)
     {
         isComplete = false;
-        var isSinglePage = !hasMore && !IsWithinList;
+        var isSinglePage = !hasMore && !IsReadingPagedList;
         if (order == ListOrder.Ascending || isSinglePage)
         {
-            IsWithinList = hasMore;
+            IsReadingPagedList = hasMore;
             return TakeInOrder(items);
         }
 
@@ -71,7 +71,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
         _newest = _position;
         _pendingItem = null;
         _previousPageHashes = [];
-        IsWithinList = false;
+        IsReadingPagedList = false;
     }
 
     private List<NewItem> TakeInOrder(IReadOnlyList<Item> items)
@@ -89,7 +89,7 @@ internal sealed class Progress(Position start, SeenFilter filter, ListOrder orde
 
     private List<NewItem> TakePage(IReadOnlyList<Item> items, bool hasMore)
     {
-        IsWithinList = true;
+        IsReadingPagedList = true;
         var pageHashes = new HashSet<long>(items.Select(item => item.Hash));
         var listStartOffset = _position.ToOffset();
         var result = new List<NewItem>(items.Count + 1);

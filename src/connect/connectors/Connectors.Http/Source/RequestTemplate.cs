@@ -55,7 +55,7 @@ internal sealed class RequestTemplate
     /// Whether requests contain the offset. Otherwise the service responds with the same list each time.
     /// </summary>
     public bool UsesOffset =>
-        _url.UsesOffset || _body.UsesOffset || _params.Concat(_headers).Any(param => param.Value.UsesOffset);
+        _url.HasPlaceholders || _body.HasPlaceholders || _params.Concat(_headers).Any(param => param.Value.HasPlaceholders);
 
     /// <param name="offset">The values to fill in. Parameters and headers that need a missing value are omitted.</param>
     /// <param name="page">The URL of the next page, which replaces the configured URL and parameters; or null.</param>
@@ -107,7 +107,7 @@ internal sealed class RequestTemplate
     {
         var text = _url.Fill(offset, Uri.EscapeDataString)
             ?? throw CreateMissingValueError(SourceKeys.Url, _url, offset);
-        if (_url.UsesOffset)
+        if (_url.HasPlaceholders)
         {
             Addresses.RejectDotSegments(text);
         }

@@ -6,19 +6,19 @@ namespace Milena.Connectors.Http;
 /// <summary>Finds the records in a response, with their keys, times and values for the next request.</summary>
 internal sealed class ResponseReader
 {
-    private readonly JsonPointer _list;
-    private readonly JsonPointer _record;
-    private readonly IReadOnlyList<JsonPointer> _keys;
-    private readonly JsonPointer? _time;
+    private readonly JsonPointer _listPointer;
+    private readonly JsonPointer _recordPointer;
+    private readonly IReadOnlyList<JsonPointer> _keyPointers;
+    private readonly JsonPointer? _timestampPointer;
     private readonly IReadOnlyList<(string Name, JsonPointer Pointer)> _properties;
-    private readonly string[]? _formats;
+    private readonly string[]? _timestampFormats;
     private readonly TimeZoneInfo _zone;
 
     /// <exception cref="ConfigException">A pointer or a pattern is wrong.</exception>
     public ResponseReader(ConfigValues config)
     {
-        _list = ParsePointer(SourceKeys.List, config.GetString(SourceKeys.List));
-        _record = ParsePointer(SourceKeys.Record, config.GetString(SourceKeys.Record));
+        _listPointer = ParsePointer(SourceKeys.List, config.GetString(SourceKeys.List));
+        _recordPointer = ParsePointer(SourceKeys.Record, config.GetString(SourceKeys.Record));
         var offsetPointers = PairList.Parse(SourceKeys.OffsetPointers, config.GetString(SourceKeys.OffsetPointers))
             .Select(pair => (Name: pair.Key, Pointer: ParsePointer(SourceKeys.OffsetPointers, pair.Value)))
             .ToList();
@@ -27,36 +27,36 @@ internal sealed class ResponseReader
             ?? [];
         if (legacyKeyPointers.Length > 0)
         {
-            _keys = [.. legacyKeyPointers.Select(text => ParsePointer(SourceKeys.KeyPointers, text))];
+            _keyPointers = [.. legacyKeyPointers.Select(text => ParsePointer(SourceKeys.KeyPointers, text))];
         }
         else
         {
-            _keys = [.. offsetPointers.Where(entry => entry.Name == Position.KeyName).Select(entry => entry.Pointer)];
+            _keyPointers = [.. offsetPointers.Where(entry => entry.Name == Position.KeyName).Select(entry => entry.Pointer)];
         }
 
         if (config.Find(SourceKeys.TimePointer) is { Length: > 0 } legacyTimePointer)
         {
-            _time = ParsePointer(SourceKeys.TimePointer, legacyTimePointer);
+            _timestampPointer = ParsePointer(SourceKeys.TimePointer, legacyTimePointer);
         }
         else
         {
-            _time = offsetPointers.FirstOrDefault(entry => entry.Name == Position.TimeName).Pointer;
+            _timestampPointer = offsetPointers.FirstOrDefault(entry => entry.Name == Position.TimeName).Pointer;
         }
 
         _properties = [.. offsetPointers.Where(entry => entry.Name is not (Position.KeyName or Position.TimeName))];
-        _formats = config.Find(SourceKeys.TimePattern) is { Length: > 0 } pattern ? Moments.ToFormats(pattern) : null;
+        _timestampFormats = config.Find(SourceKeys.TimePattern) is { Length: > 0 } pattern ? Moments.ToFormats(pattern) : null;
         _zone = TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(config.GetString(SourceKeys.TimeZone)));
     }
 
     /// <summary>Whether records have timestamps, by which new records are recognized.</summary>
-    public bool HasTimes => _time is not null;
+    public bool HasTimestamps => _timestampPointer is not null;
 
     public bool HasProperties => _properties.Count > 0;
 
     /// <exception cref="ConnectException">The response does not have the configured structure.</exception>
     public IReadOnlyList<Item> Read(JsonElement response)
     {
-        var list = _list.Get(response, "the response");
+        var list = _listPointer.Get(response, "the response");
         return list.ValueKind switch
         {
             JsonValueKind.Null => [],
@@ -80,8 +80,8 @@ internal sealed class ResponseReader
     private Item ReadItem(JsonElement record)
     {
         const string Subject = "a record of the response";
-        var value = _record.Get(record, Subject);
-        var key = string.Join('+', _keys.Select(ReadText).Where(text => !string.IsNullOrEmpty(text)));
+        var value = _recordPointer.Get(record, Subject);
+        var key = string.Join('+', _keyPointers.Select(ReadText).Where(text => !string.IsNullOrEmpty(text)));
         if (key.Length == 0)
         {
             key = Item.DeriveKey(value);
@@ -96,25 +96,25 @@ internal sealed class ResponseReader
 
     private DateTimeOffset? ReadTime(JsonElement record)
     {
-        if (_time is null)
+        if (_timestampPointer is null)
         {
             return null;
         }
 
-        var text = JsonPointer.ToText(_time.Get(record, "a record of the response"))
-            ?? throw new ConnectException($"A record of the response has null for its time at {_time.Text}.");
+        var text = JsonPointer.ToText(_timestampPointer.Get(record, "a record of the response"))
+            ?? throw new ConnectException($"A record of the response has null for its time at {_timestampPointer.Text}.");
         if (!TryParseTime(text, out var time))
         {
-            var hint = _formats is null ? "" : $" by {SourceKeys.TimePattern}";
+            var hint = _timestampFormats is null ? "" : $" by {SourceKeys.TimePattern}";
             throw new ConnectException(
-                $"A record of the response has '{text}' at {_time.Text}, which is no time{hint}.");
+                $"A record of the response has '{text}' at {_timestampPointer.Text}, which is no time{hint}.");
         }
 
         return time;
     }
 
     private bool TryParseTime(string text, out DateTimeOffset time) =>
-        _formats is null ? Moments.TryRead(text, _zone, out time) : Moments.TryRead(text, _formats, _zone, out time);
+        _timestampFormats is null ? Moments.TryRead(text, _zone, out time) : Moments.TryRead(text, _timestampFormats, _zone, out time);
 }
 
 /// <summary>Pairs in a setting: <c>key=/id, timestamp=/updated</c>.</summary>

@@ -290,7 +290,7 @@ internal static class SourceKeys
     private static string RemovePackage(string name) => name[(name.LastIndexOf('.') + 1)..];
 
     public static string? FindRangeProblem(object value) =>
-        ConfigChecks.ErrorOf(() => StatusCodes.Parse((string)value));
+        ConfigChecks.CatchErrorMessage(() => StatusCodes.Parse((string)value));
 
     /// <summary>
     /// A setting that names a Java class in castorm's connector. Only the classes that ship with that connector are

@@ -18,7 +18,7 @@ internal sealed class Template
     /// <summary>The names of the properties that the placeholders refer to.</summary>
     public IEnumerable<string> Names => _parts.Select(part => part.Expression?.Name).OfType<string>();
 
-    public bool UsesOffset => _parts.Any(part => part.Expression is not null);
+    public bool HasPlaceholders => _parts.Any(part => part.Expression is not null);
 
     /// <exception cref="ConfigException">An expression is wrong.</exception>
     public static Template Parse(string text)

@@ -11,7 +11,7 @@ public sealed class WebhookSourceConnector : SourceConnector
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation) =>
-        new(ConfigChecks.ProblemsOf(WebhookSettings.TopicsKey, () => WebhookSettings.From(config)));
+        new(ConfigChecks.CatchProblems(WebhookSettings.TopicsKey, () => WebhookSettings.From(config)));
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {

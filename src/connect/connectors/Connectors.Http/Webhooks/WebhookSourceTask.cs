@@ -20,7 +20,7 @@ internal sealed class WebhookSourceTask : SourceTask
 
     private readonly ConcurrentDictionary<string, IReadOnlyDictionary<string, object?>> _partitions = [];
     private readonly ConcurrentDictionary<SourceRecord, Delivery> _inFlight = new(ReferenceEqualityComparer.Instance);
-    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenSource _shutdown = new();
     private Channel<Delivery> _queue = null!;
     private WebhookServer? _server;
 
@@ -81,13 +81,13 @@ internal sealed class WebhookSourceTask : SourceTask
     /// </summary>
     public override async ValueTask DisposeAsync()
     {
-        await _ending.CancelAsync();
+        await _shutdown.CancelAsync();
         if (_server is not null)
         {
             await _server.DisposeAsync();
         }
 
-        _ending.Dispose();
+        _shutdown.Dispose();
         await base.DisposeAsync();
     }
 
@@ -103,7 +103,7 @@ internal sealed class WebhookSourceTask : SourceTask
             Headers = request.Headers
         };
         var delivery = new Delivery(record);
-        using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+        using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _shutdown.Token);
         try
         {
             await _queue.Writer.WriteAsync(delivery, linkedCancellation.Token);

@@ -20,7 +20,7 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
     /// <summary>
     /// Whether SQL is blocked from accessing files other than the database. False if the configured SQL may need other files; the worker then decides whether the connector may run.
     /// </summary>
-    private bool IsConfined { get; init; }
+    private bool RestrictsFileAccess { get; init; }
 
     /// <exception cref="ConfigException">The URL is invalid, or its database is not supported.</exception>
     /// <param name="installed">The dialects that installed packages provide, or null if there are none.</param>
@@ -51,7 +51,7 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
             return new Database(dialect, builder.ConnectionString, dialect.Describe(builder), ignored)
             {
                 BeforeWriting = dialect.BeforeWriting(url),
-                IsConfined = isConfined,
+                RestrictsFileAccess = isConfined,
             };
         }
         catch (Exception e)
@@ -79,7 +79,7 @@ internal sealed record Database(Dialect Dialect, string ConnectionString, string
         try
         {
             await Dialect.OpenAsync(connection, ConnectionString, cancellation);
-            if (IsConfined && Dialect is SqliteDialect)
+            if (RestrictsFileAccess && Dialect is SqliteDialect)
             {
                 SqliteDialect.DenyOtherFiles(connection);
             }

@@ -22,7 +22,7 @@ internal static partial class DatabaseFiles
     ];
 
     /// <summary>An allowlist, because many DuckDB settings access files and each version adds more.</summary>
-    private static readonly HashSet<string> HarmlessInDuckDb =
+    private static readonly HashSet<string> SafeDuckDbSettings =
     [
         "accessmode", "threads", "workerthreads", "memorylimit", "maxmemory", "maxtempdirectorysize",
         "checkpointthreshold", "walautocheckpoint",
@@ -105,7 +105,7 @@ internal static partial class DatabaseFiles
         (DuckDb, "enableexternalaccess" or "autoinstallknownextensions")
             when value.Equals("false", StringComparison.OrdinalIgnoreCase) => [],
         (DuckDb, "lockconfiguration") when value.Equals("true", StringComparison.OrdinalIgnoreCase) => [],
-        (DuckDb, _) when !HarmlessInDuckDb.Contains(key) => [null],
+        (DuckDb, _) when !SafeDuckDbSettings.Contains(key) => [null],
         ("Firebird", "servertype") when value.ToLowerInvariant() is not ("0" or "default") => [null],
         ("Oracle", "datasource") when value.Contains("wallet_", StringComparison.OrdinalIgnoreCase)
             || value.Contains("token_location", StringComparison.OrdinalIgnoreCase) => [null],

@@ -18,7 +18,7 @@ internal sealed class SqlServerDialect : Dialect
 
     public override bool KnowsNullsOfQueries => true;
 
-    public override string? Needs => SqlServerErrors.Needs;
+    public override string? Needs => SqlServerErrors.GlobalizationAdvice;
 
     protected override (char Open, char Close) Quotes => ('[', ']');
 

@@ -16,7 +16,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     private static readonly string[] AddressKeys = ["Data Source", "DataSource", "Server", "Host", "Port", "Database"];
 
-    private char _marker = description.ParameterMarker ?? '@';
+    private char _parameterMarker = description.ParameterMarker ?? '@';
 
     /// <summary>The SQL type names that the provider lists. Null until the first connection is open.</summary>
     private IReadOnlySet<string>? _typeNames;
@@ -113,7 +113,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
         if (_typeNames is null)
         {
-            _marker = description.ParameterMarker ?? ProviderSchema.GetParameterMarker(connection);
+            _parameterMarker = description.ParameterMarker ?? ProviderSchema.GetParameterMarker(connection);
             _typeNames = ProviderSchema.GetTypeNames(connection);
         }
     }
@@ -122,7 +122,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         throw new ConfigException(
             $"{SourceConfig.Isolation} cannot be set for {Name}: the source reads with the provider's default.");
 
-    public override string Marker(int index) => _marker == '?' ? "?" : $"{_marker}{ParameterName(index)}";
+    public override string Marker(int index) => _parameterMarker == '?' ? "?" : $"{_parameterMarker}{ParameterName(index)}";
 
     public override string ParameterName(int index) => string.Create(CultureInfo.InvariantCulture, $"p{index}");
 
@@ -307,7 +307,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     {
         var type = StandardTypes.GetColumnType(schema);
         return description.ColumnFor(type, isKey)
-            ?? StandardTypes.ColumnFor(type, isKey, _typeNames ?? new HashSet<string>());
+            ?? StandardTypes.GetSqlType(type, isKey, _typeNames ?? new HashSet<string>());
     }
 
     public override string Upsert(

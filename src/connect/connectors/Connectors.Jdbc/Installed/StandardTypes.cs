@@ -100,7 +100,7 @@ internal static class StandardTypes
     };
 
     /// <param name="known">The names of the types that the provider lists.</param>
-    public static string ColumnFor(ColumnType type, bool isKey, IReadOnlySet<string> known)
+    public static string GetSqlType(ColumnType type, bool isKey, IReadOnlySet<string> known)
     {
         var scale = type.Precision == 0 ? FallbackScale : type.Scale;
         return type.Kind switch

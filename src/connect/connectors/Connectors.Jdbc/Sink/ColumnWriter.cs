@@ -12,7 +12,7 @@ namespace Milena.Connectors.Jdbc;
 internal sealed class ColumnWriter(
     Dialect dialect, TableName table, Column column, Schema schema, WallClock clock, IPluginContext context)
 {
-    public const string Fix =
+    public const string TypeMismatchAdvice =
         $"Change the column's type with ALTER TABLE, or leave the field out with {SinkSettings.FieldsKey}.";
 
     /// <summary>
@@ -26,7 +26,7 @@ internal sealed class ColumnWriter(
     private readonly Func<object, object>? _convert =
         DebeziumTypes.FindConversion(
             schema, TypeName.Parse(column.Type), dialect.Classify(TypeName.Parse(column.Type)));
-    private bool _hasReported;
+    private bool _hasReportedChange;
 
     public string Name => column.Name;
 
@@ -67,7 +67,7 @@ internal sealed class ColumnWriter(
         var timeFormat = schema.Name == LogicalTypes.Date ? "" : "'T'HH:mm:ss.FFFFFFF'Z'";
         var text = WideTime.Of(schema, value)?.ToString(timeFormat) ?? Reasons.FormatValue(value);
         return new DataException(
-            $"The column '{Name}' ({column.Type}) of {table} cannot hold {text}: {reason} {Fix}", cause);
+            $"The column '{Name}' ({column.Type}) of {table} cannot hold {text}: {reason} {TypeMismatchAdvice}", cause);
     }
 
     private static BigDecimal ToBigDecimal(object number) =>
@@ -306,9 +306,9 @@ internal sealed class ColumnWriter(
 
     private void ReportChangeOnce(string change)
     {
-        if (!_hasReported)
+        if (!_hasReportedChange)
         {
-            _hasReported = true;
+            _hasReportedChange = true;
             context.ReportStatus($"column {table}.{Name}", $"The column '{Name}' ({column.Type}) of {table} {change}.");
         }
     }

@@ -17,7 +17,7 @@ internal static class DebeziumTypes
     /// </summary>
     public const string DecimalText = "DECIMAL_TEXT";
 
-    private const string Time = "io.debezium.time.";
+    private const string TimePrefix = "io.debezium.time.";
 
     /// <summary>The scale of a new column for <see cref="VariableDecimal"/>, where the database needs one.</summary>
     private const int Scale = 18;
@@ -25,15 +25,15 @@ internal static class DebeziumTypes
     /// <summary>Maps a Debezium type to the Connect logical type that determines the SQL type of a new column.</summary>
     public static Schema ForNewColumn(Schema schema) => schema.Name switch
     {
-        $"{Time}Date" => LogicalTypes.DateSchema,
-        $"{Time}Time" or $"{Time}MicroTime" or $"{Time}NanoTime" => LogicalTypes.TimeSchema,
-        $"{Time}Timestamp" or $"{Time}MicroTimestamp" or $"{Time}NanoTimestamp" => LogicalTypes.TimestampSchema,
+        $"{TimePrefix}Date" => LogicalTypes.DateSchema,
+        $"{TimePrefix}Time" or $"{TimePrefix}MicroTime" or $"{TimePrefix}NanoTime" => LogicalTypes.TimeSchema,
+        $"{TimePrefix}Timestamp" or $"{TimePrefix}MicroTimestamp" or $"{TimePrefix}NanoTimestamp" => LogicalTypes.TimestampSchema,
         VariableDecimal => LogicalTypes.DecimalSchema(Scale),
         _ => schema,
     };
 
     public static bool HasMicroseconds(Schema schema) =>
-        schema.Name is $"{Time}MicroTime" or $"{Time}NanoTime" or $"{Time}MicroTimestamp" or $"{Time}NanoTimestamp";
+        schema.Name is $"{TimePrefix}MicroTime" or $"{TimePrefix}NanoTime" or $"{TimePrefix}MicroTimestamp" or $"{TimePrefix}NanoTimestamp";
 
     /// <summary>Finds the function that converts a Debezium field's values for the given column.</summary>
     /// <returns>
@@ -47,21 +47,21 @@ internal static class DebeziumTypes
                 value => ReadVariableDecimal((Struct)value),
             (VariableDecimal, SchemaType.Struct) => value => JsonText.Serialize(value, schema),
             _ when column.IsNumber => null,
-            ($"{Time}Date", SchemaType.Int32) => value => WideTime.OfDays((int)value).ToString(""),
-            ($"{Time}Time", SchemaType.Int32) => value => FormatTimeOfDay((int)value * TimeSpan.TicksPerMillisecond),
-            ($"{Time}MicroTime", SchemaType.Int64) =>
+            ($"{TimePrefix}Date", SchemaType.Int32) => value => WideTime.OfDays((int)value).ToString(""),
+            ($"{TimePrefix}Time", SchemaType.Int32) => value => FormatTimeOfDay((int)value * TimeSpan.TicksPerMillisecond),
+            ($"{TimePrefix}MicroTime", SchemaType.Int64) =>
                 value => FormatTimeOfDay((long)value * TimeSpan.TicksPerMicrosecond),
-            ($"{Time}NanoTime", SchemaType.Int64) =>
+            ($"{TimePrefix}NanoTime", SchemaType.Int64) =>
                 value => FormatTimeOfDay((long)value / TimeSpan.NanosecondsPerTick),
-            ($"{Time}Timestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000),
-            ($"{Time}MicroTimestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000_000),
-            ($"{Time}NanoTimestamp", SchemaType.Int64) =>
+            ($"{TimePrefix}Timestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000),
+            ($"{TimePrefix}MicroTimestamp", SchemaType.Int64) => value => FormatTimestamp((long)value, perSecond: 1_000_000),
+            ($"{TimePrefix}NanoTimestamp", SchemaType.Int64) =>
                 value => FormatTimestamp((long)value, perSecond: 1_000_000_000),
             // Add the unit, because PostgreSQL interprets a plain number as seconds.
-            ($"{Time}MicroDuration", SchemaType.Int64) when name.Word == "interval" =>
+            ($"{TimePrefix}MicroDuration", SchemaType.Int64) when name.Word == "interval" =>
                 value => string.Create(CultureInfo.InvariantCulture, $"{value} microseconds"),
             // Remove the trailing Z: these values have it even though the source column has no time zone.
-            ($"{Time}IsoDate" or $"{Time}IsoTime" or $"{Time}IsoTimestamp", SchemaType.String)
+            ($"{TimePrefix}IsoDate" or $"{TimePrefix}IsoTime" or $"{TimePrefix}IsoTimestamp", SchemaType.String)
                 when column.Kind != ColumnKind.String =>
                 value => ((string)value).TrimEnd('Z'),
             ("io.debezium.data.Bits", SchemaType.Bytes) when name is { Name: "bit", First: { } length } =>

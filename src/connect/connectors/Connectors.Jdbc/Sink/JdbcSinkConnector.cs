@@ -27,13 +27,13 @@ public sealed class JdbcSinkConnector : SinkConnector
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation)
     {
-        var problems = ConfigChecks.ProblemsOf(Database.Url, () => Database.From(config, Databases));
+        var problems = ConfigChecks.CatchProblems(Database.Url, () => Database.From(config, Databases));
         var settings = SinkSettings.From(config);
         if (settings.Deletes && settings.Keys != KeyMode.RecordKey)
         {
             problems.Add(new ConfigProblem(
-                SinkSettings.DeletesKey,
-                $"Rows are deleted by the records' keys: {SinkSettings.DeletesKey} needs {SinkSettings.KeyModeKey}=record_key."));
+                SinkSettings.DeleteEnabledKey,
+                $"Rows are deleted by the records' keys: {SinkSettings.DeleteEnabledKey} needs {SinkSettings.KeyModeKey}=record_key."));
         }
 
         if (settings.Insert != InsertMode.Insert && settings.Keys == KeyMode.None)

@@ -24,13 +24,13 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     private RowFactory _factory = null!;
     private TableManager _tables = null!;
     private RowWriter _writer = null!;
-    private OffsetTable? _offsets;
+    private OffsetTable? _offsetTable;
     private DbConnection? _connection;
     private int? _maxRetries;
-    private int _failures;
+    private int _consecutiveFailures;
 
     /// <summary>Whether the table metadata has already been reloaded during the current batch.</summary>
-    private bool _hasFreshTables;
+    private bool _hasReloadedTables;
 
     protected override string Destination => _database.Where;
 
@@ -79,7 +79,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         _writer = new RowWriter(_database.Dialect, _tables);
         if (config.GetBoolean(SinkSettings.ExactlyOnceKey))
         {
-            _offsets = new OffsetTable(
+            _offsetTable = new OffsetTable(
                 _database.Dialect, config.GetString(SinkSettings.OffsetTableKey), Context.ConnectorName);
         }
 
@@ -108,7 +108,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
             foreach (var batch in unwritten.Chunk(_settings.BatchSize))
             {
-                _hasFreshTables = false;
+                _hasReloadedTables = false;
                 await WriteBatchAsync(
                     batch, record => record, part => CommitBatchAsync(part, cancellation), cancellation);
             }
@@ -116,11 +116,11 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         catch (Exception e) when (e is not ConnectException && IsTemporary(e) && !cancellation.IsCancellationRequested)
         {
             await DisconnectAsync();
-            _failures++;
-            if (_maxRetries is { } maxRetries && _failures > maxRetries)
+            _consecutiveFailures++;
+            if (_maxRetries is { } maxRetries && _consecutiveFailures > maxRetries)
             {
                 throw new ConnectException(
-                    $"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Describe(e)}",
+                    $"{_database.Where} was away {_consecutiveFailures} times ({SinkSettings.RetriesKey}): {Reasons.Describe(e)}",
                     e);
             }
 
@@ -132,14 +132,14 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         }
 
         await ReleaseExclusiveConnectionAsync();
-        _failures = 0;
+        _consecutiveFailures = 0;
     }
 
     protected override async ValueTask RejectAsync(
         SinkRecord record, DataException cause, CancellationToken cancellation)
     {
         await base.RejectAsync(record, cause, cancellation);
-        if (_offsets is not null)
+        if (_offsetTable is not null)
         {
             await WriteInTransactionAsync([], [record], cancellation);
         }
@@ -155,11 +155,11 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         {
             wasWritten = await TryWriteAsync(records, isDryRun: false, cancellation);
         }
-        catch (Exception e) when (!_hasFreshTables && MayBeCausedByChangedTable(e))
+        catch (Exception e) when (!_hasReloadedTables && MayBeCausedByChangedTable(e))
         {
             // A table may have changed since its statements were built.
             _tables.ClearCache();
-            _hasFreshTables = true;
+            _hasReloadedTables = true;
             await CommitBatchAsync(records, cancellation);
             return;
         }
@@ -248,13 +248,13 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             return;
         }
 
-        var trackedRecords = _offsets is null ? [] : completedRecords;
+        var trackedRecords = _offsetTable is null ? [] : completedRecords;
         var nextOffsets = trackedRecords
             .GroupBy(GetPartition)
             .ToDictionary(group => group.Key, group => group.Last().Origin.Offset + 1);
         foreach (var (partition, offset) in nextOffsets)
         {
-            if (!await _offsets!.TryMoveAsync(
+            if (!await _offsetTable!.TryUpdateOffsetAsync(
                 connection, transaction, partition, _storedOffsets[partition], offset, cancellation))
             {
                 _storedOffsets.Remove(partition);
@@ -275,11 +275,11 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     /// </returns>
     private async ValueTask<long?> FindStoredOffsetAsync(SinkPartition partition, CancellationToken cancellation)
     {
-        if (!_storedOffsets.TryGetValue(partition, out var next) && _offsets is not null)
+        if (!_storedOffsets.TryGetValue(partition, out var next) && _offsetTable is not null)
         {
             var connection = await ConnectAsync(cancellation);
-            await _offsets.CreateAsync(connection, cancellation);
-            next = await _offsets.FindAsync(connection, partition, cancellation);
+            await _offsetTable.CreateAsync(connection, cancellation);
+            next = await _offsetTable.FindAsync(connection, partition, cancellation);
             _storedOffsets[partition] = next;
         }
 

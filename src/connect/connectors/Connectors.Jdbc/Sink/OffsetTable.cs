@@ -59,7 +59,7 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
     /// <returns>
     /// False if another task has written in the meantime. The transaction must then not be committed.
     /// </returns>
-    public async Task<bool> TryMoveAsync(
+    public async Task<bool> TryUpdateOffsetAsync(
         DbConnection connection,
         DbTransaction transaction,
         SinkPartition partition,

@@ -20,7 +20,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
     /// <summary>
     /// Bounds the cache of plans. Schemas change rarely, but schemaless records add a plan for each new set of fields.
     /// </summary>
-    private const int MaxShapes = 1000;
+    private const int MaxCachedPlans = 1000;
 
     private static readonly string[] KafkaColumns = ["__connect_topic", "__connect_partition", "__connect_offset"];
 
@@ -34,7 +34,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         if (isDelete && !settings.Deletes)
         {
             throw new DataException(
-                $"A record without a value has no row. {SinkSettings.DeletesKey}=true deletes the row of its key.");
+                $"A record without a value has no row. {SinkSettings.DeleteEnabledKey}=true deletes the row of its key.");
         }
 
         var key = JsonText.ConvertMapToStruct(record.Key);
@@ -61,7 +61,7 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
     {
         if (!_plans.TryGetValue((keySchema, valueSchema), out var plan))
         {
-            if (_plans.Count >= MaxShapes)
+            if (_plans.Count >= MaxCachedPlans)
             {
                 _plans.Clear();
             }

@@ -91,7 +91,7 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
             }
         }
 
-        return $"{row.Table} refuses a value: {error.Message}. {ColumnWriter.Fix}";
+        return $"{row.Table} refuses a value: {error.Message}. {ColumnWriter.TypeMismatchAdvice}";
     }
 
     private async Task SendInBatchesAsync(

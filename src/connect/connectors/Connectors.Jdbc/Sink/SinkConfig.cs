@@ -43,9 +43,9 @@ internal sealed record SinkSettings(
     public const string FieldsKey = "fields.whitelist";
     public const string TableKey = "table.name.format";
     public const string TextColumnKey = "string.output.value.column.name";
-    public const string DeletesKey = "delete.enabled";
-    public const string CreatesKey = "auto.create";
-    public const string EvolvesKey = "auto.evolve";
+    public const string DeleteEnabledKey = "delete.enabled";
+    public const string AutoCreateKey = "auto.create";
+    public const string AutoEvolveKey = "auto.evolve";
     public const string DefaultsKey = "replace.null.with.default";
     public const string BatchSizeKey = "batch.size";
     public const string RetriesKey = "max.retries";
@@ -62,7 +62,7 @@ internal sealed record SinkSettings(
             Group = "Writes",
             AllowedValues = ["insert", "upsert", "update"]
         },
-        new(DeletesKey, ConfigType.Boolean, "A record without a value deletes the row of its key. Needs pk.mode=record_key.")
+        new(DeleteEnabledKey, ConfigType.Boolean, "A record without a value deletes the row of its key. Needs pk.mode=record_key.")
         {
             Default = "false", Group = "Writes"
         },
@@ -96,12 +96,12 @@ internal sealed record SinkSettings(
         {
             Default = "true", Group = "Data Mapping", Importance = ConfigImportance.Low
         },
-        new(CreatesKey, ConfigType.Boolean, "Create tables that are missing.")
+        new(AutoCreateKey, ConfigType.Boolean, "Create tables that are missing.")
         {
             Default = "false",
             Group = "DDL Support",
         },
-        new(EvolvesKey, ConfigType.Boolean, "Add columns that are missing.")
+        new(AutoEvolveKey, ConfigType.Boolean, "Add columns that are missing.")
         {
             Default = "false",
             Group = "DDL Support",
@@ -128,9 +128,9 @@ internal sealed record SinkSettings(
         config.GetList(FieldsKey).Where(name => name.Length > 0).ToHashSet(),
         config.GetString(TableKey),
         config.GetString(TextColumnKey),
-        config.GetBoolean(DeletesKey),
-        config.GetBoolean(CreatesKey),
-        config.GetBoolean(EvolvesKey),
+        config.GetBoolean(DeleteEnabledKey),
+        config.GetBoolean(AutoCreateKey),
+        config.GetBoolean(AutoEvolveKey),
         config.GetBoolean(DefaultsKey),
         config.GetInt(BatchSizeKey),
         WallClock.FromZoneId(config.Find(Database.Zone)));

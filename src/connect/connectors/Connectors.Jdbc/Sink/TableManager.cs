@@ -97,7 +97,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
     {
         if (!settings.Creates)
         {
-            throw new ConnectException($"The table {table} is missing. {SinkSettings.CreatesKey}=true creates it.");
+            throw new ConnectException($"The table {table} is missing. {SinkSettings.AutoCreateKey}=true creates it.");
         }
 
         List<string> definitions =
@@ -127,7 +127,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         {
             throw new DataException(
                 $"The table {table} has no column {string.Join(", ", missing.Select(column => column.Name))}. "
-                + $"{SinkSettings.EvolvesKey}=true adds what is missing, and {SinkSettings.FieldsKey} leaves fields out.");
+                + $"{SinkSettings.AutoEvolveKey}=true adds what is missing, and {SinkSettings.FieldsKey} leaves fields out.");
         }
 
         if (missing.FirstOrDefault(column => shape.Keys.Contains(column)) is { } key)

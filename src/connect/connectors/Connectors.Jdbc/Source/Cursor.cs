@@ -43,10 +43,10 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
     public static Cursor Choose(
         SourceSettings settings, Dialect dialect, string table, IReadOnlyList<Column> columns, out string? choice)
     {
-        var counterName = ColumnMappings.Find(settings.Config, SourceConfig.CounterMapping, table)?[0]
-            ?? NullIfEmpty(settings.Config.Find(SourceConfig.Counter));
-        var timeNames = ColumnMappings.Find(settings.Config, SourceConfig.TimesMapping, table)
-            ?? [.. settings.Config.GetList(SourceConfig.Times).Where(name => name.Length > 0)];
+        var counterName = ColumnMappings.Find(settings.Config, SourceConfig.IncrementingColumnMapping, table)?[0]
+            ?? NullIfEmpty(settings.Config.Find(SourceConfig.IncrementingColumn));
+        var timeNames = ColumnMappings.Find(settings.Config, SourceConfig.TimestampColumnsMapping, table)
+            ?? [.. settings.Config.GetList(SourceConfig.TimestampColumns).Where(name => name.Length > 0)];
         var key = FindIntegerKey(dialect, columns);
         var counter = counterName is null
             ? columns.FirstOrDefault(column => column.IsAutoIncrement)
@@ -57,7 +57,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         if (times.FirstOrDefault(column => !dialect.IsTime(GetKind(dialect, column))) is { } nonTimeColumn)
         {
             throw new ConfigException(
-                $"The column {nonTimeColumn.Name} of {table} is {nonTimeColumn.Type}, and {SourceConfig.Times} needs a time.");
+                $"The column {nonTimeColumn.Name} of {table} is {nonTimeColumn.Type}, and {SourceConfig.TimestampColumns} needs a time.");
         }
 
         times = dialect.Align(times);
@@ -81,7 +81,7 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             choice = DescribeMode(settings, table, mode, counter, times);
             if (!hasTimes && times.Count > 0)
             {
-                choice += $" If every change sets {times[0].Name}, name it in {SourceConfig.Times}.";
+                choice += $" If every change sets {times[0].Name}, name it in {SourceConfig.TimestampColumns}.";
             }
         }
 
@@ -152,13 +152,13 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
         if (mode is ReadMode.Incrementing or ReadMode.TimestampIncrementing && counter is null)
         {
             throw new ConfigException(
-                $"{table} has no column that counts up by itself: name one in {SourceConfig.Counter}.");
+                $"{table} has no column that counts up by itself: name one in {SourceConfig.IncrementingColumn}.");
         }
 
         if (mode is ReadMode.Timestamp or ReadMode.TimestampIncrementing && times.Count == 0)
         {
             throw new ConfigException(
-                $"{table} has no column that looks like the time of the last change: name one in {SourceConfig.Times}.");
+                $"{table} has no column that looks like the time of the last change: name one in {SourceConfig.TimestampColumns}.");
         }
 
         return mode switch

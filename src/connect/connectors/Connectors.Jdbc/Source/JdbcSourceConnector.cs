@@ -20,7 +20,7 @@ public sealed class JdbcSourceConnector : SourceConnector
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation)
     {
-        var problems = ConfigChecks.ProblemsOf(Database.Url, () => Database.From(config, Databases));
+        var problems = ConfigChecks.CatchProblems(Database.Url, () => Database.From(config, Databases));
         if (SourceSettings.FindQuery(config) is not null && TableListKeys.FirstOrDefault(HasEntries) is { } list)
         {
             problems.Add(

@@ -14,9 +14,9 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     /// regularly.
     /// </summary>
     private const long MaxWaitMs = 5000;
-    private const int FirstPauseMs = 500;
+    private const int InitialBackoffMs = 500;
 
-    private static readonly TimeSpan LongStatement = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SlowStatementThreshold = TimeSpan.FromMinutes(1);
 
     private readonly List<TableReader> _tables = [];
     private ISourceTaskContext _context = null!;
@@ -25,7 +25,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     private string? _isolationStatement;
     private int? _maxAttempts;
     private TimeSpan _maxBackoff;
-    private int _failures;
+    private int _consecutiveFailures;
 
     public override async Task StartAsync(
         ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
@@ -100,9 +100,9 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
         {
             _connection ??= await ConnectAsync(cancellation);
             var records = await ReportIfHangingAsync(nextTable!, nextTable!.ReadAsync(_connection, cancellation));
-            if (_failures > 0)
+            if (_consecutiveFailures > 0)
             {
-                _failures = 0;
+                _consecutiveFailures = 0;
                 _context.ReportStatus("database", null);
             }
 
@@ -132,7 +132,7 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     /// </summary>
     private async Task<T> ReportIfHangingAsync<T>(TableReader table, Task<T> reading)
     {
-        await ((Task)reading).WaitAsync(LongStatement).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)reading).WaitAsync(SlowStatementThreshold).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!reading.IsCompleted)
         {
             _context.ReportFailure(
@@ -169,16 +169,16 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     private async Task WaitForDatabaseAsync(Exception cause, CancellationToken cancellation)
     {
         await DisconnectAsync();
-        _failures++;
-        if (_failures >= _maxAttempts)
+        _consecutiveFailures++;
+        if (_consecutiveFailures >= _maxAttempts)
         {
             throw new ConnectException(
-                $"{_database.Where} was away {_failures} times ({SourceConfig.Attempts}): {Reasons.Describe(cause)}",
+                $"{_database.Where} was away {_consecutiveFailures} times ({SourceConfig.Attempts}): {Reasons.Describe(cause)}",
                 cause);
         }
 
-        var doublings = Math.Min(_failures - 1, 20);
-        var backoffMs = FirstPauseMs * Math.Pow(2, doublings);
+        var doublings = Math.Min(_consecutiveFailures - 1, 20);
+        var backoffMs = InitialBackoffMs * Math.Pow(2, doublings);
         var pause = TimeSpan.FromMilliseconds(Math.Min(_maxBackoff.TotalMilliseconds, backoffMs));
         _context.ReportFailure("database", $"Waits for {_database.Where}: {Reasons.Describe(cause)}");
         await Task.Delay(pause, cancellation);

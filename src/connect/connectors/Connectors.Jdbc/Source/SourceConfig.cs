@@ -8,11 +8,11 @@ internal static class SourceConfig
     public const string Attempts = "connection.attempts";
     public const string Backoff = "connection.backoff.ms";
     public const string Mode = "mode";
-    public const string Counter = "incrementing.column.name";
-    public const string CounterMapping = "incrementing.column.mapping";
-    public const string Times = "timestamp.column.name";
-    public const string TimesMapping = "timestamp.columns.mapping";
-    public const string Initial = "timestamp.initial";
+    public const string IncrementingColumn = "incrementing.column.name";
+    public const string IncrementingColumnMapping = "incrementing.column.mapping";
+    public const string TimestampColumns = "timestamp.column.name";
+    public const string TimestampColumnsMapping = "timestamp.columns.mapping";
+    public const string InitialTimestamp = "timestamp.initial";
     public const string Delay = "timestamp.delay.interval.ms";
     public const string Granularity = "timestamp.granularity";
     public const string NonNull = "validate.non.null";
@@ -30,8 +30,8 @@ internal static class SourceConfig
     public const string Prefix = "topic.prefix";
     public const string PollIntervalMs = "poll.interval.ms";
     public const string BatchRows = "batch.max.rows";
-    public const string Numbers = "numeric.mapping";
-    public const string OldNumbers = "numeric.precision.mapping";
+    public const string NumericMapping = "numeric.mapping";
+    public const string LegacyNumericMapping = "numeric.precision.mapping";
     public const string UnsignedLongs = "bigint.unsigned.mapping";
     public const string Types = "milena.column.types";
     public const string Isolation = "transaction.isolation.mode";
@@ -49,19 +49,19 @@ internal static class SourceConfig
             Importance = ConfigImportance.High,
             Group = "Mode",
             AllowedValues = ["", "bulk", "incrementing", "timestamp", "timestamp+incrementing"],
-            Dependents = [Counter, Times],
+            Dependents = [IncrementingColumn, TimestampColumns],
         },
-        new(Counter, ConfigType.String, "The column that counts up. Left out, it is the one that the database counts by itself.") { Group = "Mode" },
-        new(CounterMapping, ConfigType.List, "Such columns by tables: pattern:column,pattern:column.")
+        new(IncrementingColumn, ConfigType.String, "The column that counts up. Left out, it is the one that the database counts by itself.") { Group = "Mode" },
+        new(IncrementingColumnMapping, ConfigType.List, "Such columns by tables: pattern:column,pattern:column.")
         {
             Group = "Mode",
         },
-        new(Times, ConfigType.List, "The column with the time of the last change. Of several, the first that is not null counts.") { Group = "Mode" },
-        new(TimesMapping, ConfigType.List, "Such columns by tables: pattern:[column|column],pattern:[column].")
+        new(TimestampColumns, ConfigType.List, "The column with the time of the last change. Of several, the first that is not null counts.") { Group = "Mode" },
+        new(TimestampColumnsMapping, ConfigType.List, "Such columns by tables: pattern:[column|column],pattern:[column].")
         {
             Group = "Mode",
         },
-        new(Initial, ConfigType.Long, "Where to begin in a table that has not been read yet, in milliseconds since 1970; -1 for now.")
+        new(InitialTimestamp, ConfigType.Long, "Where to begin in a table that has not been read yet, in milliseconds since 1970; -1 for now.")
         {
             Group = "Mode", Importance = ConfigImportance.Low
         },
@@ -134,7 +134,7 @@ internal static class SourceConfig
                 "nanos_long", "nanos_string", "nanos_iso_datetime_string"
             ],
         },
-        new(Numbers, ConfigType.String,
+        new(NumericMapping, ConfigType.String,
             "What becomes of decimal numbers: bytes with all digits (none), or whole and floating-point numbers where they fit.")
         {
             Group = "Connector",
@@ -145,7 +145,7 @@ internal static class SourceConfig
         {
             Group = "Connector", AllowedValues = ["connect", "plain"],
         },
-        new(OldNumbers, ConfigType.Boolean, "True means numeric.mapping=precision_only.")
+        new(LegacyNumericMapping, ConfigType.Boolean, "True means numeric.mapping=precision_only.")
         {
             Default = "false", Group = "Connector", Importance = ConfigImportance.Low
         },

@@ -40,7 +40,7 @@ internal sealed record SourceSettings(
 {
     public const string Plain = "plain";
 
-    public static readonly TimeSpan UsualPoll = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan DefaultPollInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// The poll interval where bulk reads were chosen automatically. It is long by default, so that whole tables are
@@ -90,12 +90,12 @@ internal sealed record SourceSettings(
         config.Find(SourceConfig.PollIntervalMs) is null ? null : config.GetMs(SourceConfig.PollIntervalMs);
 
     private static NumberMapping ReadNumberMapping(ConfigValues config) =>
-        config.Find(SourceConfig.Numbers)?.ToLowerInvariant() switch
+        config.Find(SourceConfig.NumericMapping)?.ToLowerInvariant() switch
         {
             "precision_only" => NumberMapping.PrecisionOnly,
             "best_fit" => NumberMapping.BestFit,
             "best_fit_eager_double" => NumberMapping.BestFitEagerDouble,
-            null when config.GetBoolean(SourceConfig.OldNumbers) => NumberMapping.PrecisionOnly,
+            null when config.GetBoolean(SourceConfig.LegacyNumericMapping) => NumberMapping.PrecisionOnly,
             null when IsPlain(config) => NumberMapping.Plain,
             _ => NumberMapping.None,
         };

@@ -10,7 +10,7 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
 {
     private const int MaxTopicLength = 249;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RegexTimeout = TimeSpan.FromSeconds(1);
 
     private readonly IReadOnlyList<string> _include = ReadNames(config, SourceConfig.Include);
     private readonly IReadOnlyList<string> _exclude = ReadNames(config, SourceConfig.Exclude);
@@ -24,7 +24,7 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
     private readonly string? _schema = config.Find(SourceConfig.SchemaPattern);
     private readonly string _prefix = config.Find(SourceConfig.Prefix) ?? "";
 
-    public static Regex Compile(string pattern) => new($"^(?:{pattern})$", RegexOptions.CultureInvariant, Timeout);
+    public static Regex Compile(string pattern) => new($"^(?:{pattern})$", RegexOptions.CultureInvariant, RegexTimeout);
 
     /// <param name="missing">The names in <c>table.whitelist</c> that match no table.</param>
     public IReadOnlyList<TableTopic> Choose(IReadOnlyList<TableEntry> tables, out IReadOnlyList<string> missing)
@@ -128,7 +128,7 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         }
 
         var regex = Regex.Escape(pattern).Replace("%", ".*").Replace("_", ".");
-        return Regex.IsMatch(name ?? "", $"^{regex}$", RegexOptions.CultureInvariant, Timeout);
+        return Regex.IsMatch(name ?? "", $"^{regex}$", RegexOptions.CultureInvariant, RegexTimeout);
     }
 
     private static IReadOnlyList<string> ReadNames(ConfigValues config, string setting) =>

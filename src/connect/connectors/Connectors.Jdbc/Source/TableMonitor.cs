@@ -16,7 +16,7 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
     private readonly CancellationTokenSource _stopping = new();
     private volatile IReadOnlyList<TableTopic> _knownTables = [];
     private volatile bool _isWaiting;
-    private Task? _watching;
+    private Task? _watchTask;
 
     /// <returns>
     /// The current tables. While the database is unavailable, reports that and returns the last known tables, if any.
@@ -25,14 +25,14 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
     public async Task<IReadOnlyList<TableTopic>> CheckAsync(CancellationToken cancellation)
     {
         _knownTables = await FindTablesAsync(cancellation) ?? _knownTables;
-        _watching ??= SupervisedLoop.Ends(context.Fail).Start(WatchTablesAsync, _stopping.Token);
+        _watchTask ??= SupervisedLoop.Ends(context.Fail).Start(WatchTablesAsync, _stopping.Token);
         return _knownTables;
     }
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await (_watching ?? Task.CompletedTask);
+        await (_watchTask ?? Task.CompletedTask);
         _stopping.Dispose();
     }
 

@@ -20,7 +20,7 @@ internal sealed class TableReader(
     /// The <see cref="TablePosition.Incarnation"/> after the table was found missing. Any table that appears later
     /// differs from it.
     /// </summary>
-    private const string Gone = "gone";
+    private const string MissingTableIncarnation = "gone";
 
     private readonly Dialect _dialect = database.Dialect;
     private readonly List<string> _invalidDateColumns = [];
@@ -33,8 +33,8 @@ internal sealed class TableReader(
     private Schema _schema = Schema.OfStruct(null);
 
     /// <summary>The columns of the running query: the table's columns, followed by any computed timestamp columns.</summary>
-    private List<Column> _selected = [];
-    private bool _knowsServerClock;
+    private List<Column> _selectedColumns = [];
+    private bool _isServerClockResolved;
     private int _counterOrdinal;
     private int _rowsInPage;
     private RowFingerprint _emptyFingerprint;
@@ -146,15 +146,15 @@ internal sealed class TableReader(
     /// </summary>
     private void ScheduleRetry()
     {
-        var pause = settings.PollInterval < SourceSettings.UsualPoll
+        var pause = settings.PollInterval < SourceSettings.DefaultPollInterval
             ? settings.PollInterval.Value
-            : SourceSettings.UsualPoll;
+            : SourceSettings.DefaultPollInterval;
         DueAt = Environment.TickCount64 + (long)pause.TotalMilliseconds;
     }
 
     private void OnTableMissing()
     {
-        _position = _position with { Incarnation = Gone };
+        _position = _position with { Incarnation = MissingTableIncarnation };
         if (!_isMissing)
         {
             _isMissing = true;
@@ -210,7 +210,7 @@ internal sealed class TableReader(
 
         if (_cursor.Mode == ReadMode.Incrementing)
         {
-            if (!await TryFollowTableAsync(connection, columns, cursor.Counter!, cancellation))
+            if (!await TryHandleRecreatedTableAsync(connection, columns, cursor.Counter!, cancellation))
             {
                 return null;
             }
@@ -226,14 +226,14 @@ internal sealed class TableReader(
         }
 
         var limit = _dialect.ReadsInPages && _cursor.IsExact ? settings.BatchRows : (int?)null;
-        _selected = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
+        _selectedColumns = [.. columns, .. cursor.Times.Where(time => time.Formula is not null)];
         _command = await TableQuery.CreateAsync(
-            connection, _dialect, settings, FromClause, _selected, cursor, _isCatchUp, _position, limit, cancellation);
+            connection, _dialect, settings, FromClause, _selectedColumns, cursor, _isCatchUp, _position, limit, cancellation);
         var schema = Schema.OfStruct(table?.Name, [.. _columns.Select(column => column.Field)]);
         if (!schema.Equals(_schema))
         {
             _schema = schema;
-            ReportTypes();
+            WarnIfLogicalTypesMayBeLost();
         }
 
         _counterOrdinal = cursor.Counter is null ? -1 : columns.ToList().IndexOf(cursor.Counter);
@@ -245,13 +245,13 @@ internal sealed class TableReader(
     private async Task InitializeTimePositionAsync(
         DbConnection connection, Cursor cursor, CancellationToken cancellation)
     {
-        if (!_knowsServerClock && _dialect is MySqlDialect && IsMoment(cursor.Times[0]))
+        if (!_isServerClockResolved && _dialect is MySqlDialect && IsMoment(cursor.Times[0]))
         {
             _position = await ServerClock.ResolvePositionAsync(connection, _position, settings.Clock, cancellation);
-            _knowsServerClock = true;
+            _isServerClockResolved = true;
         }
 
-        if (_position.Time is null && settings.Config.Find(SourceConfig.Initial) is not null)
+        if (_position.Time is null && settings.Config.Find(SourceConfig.InitialTimestamp) is not null)
         {
             _position = _position with { Time = await GetInitialTimeAsync(connection, cursor, cancellation) };
         }
@@ -269,7 +269,7 @@ internal sealed class TableReader(
         }
     }
 
-    private void ReportTypes()
+    private void WarnIfLogicalTypesMayBeLost()
     {
         if (settings.Config.Find(SourceConfig.Types) is null
             && _schema.Fields.Any(field => field.Schema.Name is not null)
@@ -287,7 +287,7 @@ internal sealed class TableReader(
     /// that was read last, and otherwise starts from the beginning.
     /// </summary>
     /// <returns>False if the table was recreated and is still empty, so the check must be repeated later.</returns>
-    private async Task<bool> TryFollowTableAsync(
+    private async Task<bool> TryHandleRecreatedTableAsync(
         DbConnection connection, IReadOnlyList<Column> columns, Column counter, CancellationToken cancellation)
     {
         // Refresh the fingerprint on each poll: rows are updated and deleted, and a new index can look like a new
@@ -439,7 +439,7 @@ internal sealed class TableReader(
 
         var isPageFull = _dialect.ReadsInPages && _cursor!.IsExact && _rowsInPage == settings.BatchRows;
         var isAutomaticBulk = _cursor!.Mode == ReadMode.Bulk && settings.Mode is null;
-        var pollInterval = settings.PollInterval ?? SourceSettings.UsualPoll;
+        var pollInterval = settings.PollInterval ?? SourceSettings.DefaultPollInterval;
         var pause = isAutomaticBulk ? settings.BulkInterval : pollInterval;
         var pauseMs = (long)pause.TotalMilliseconds;
         DueAt = Environment.TickCount64;
@@ -484,7 +484,7 @@ internal sealed class TableReader(
     {
         foreach (var column in _cursor!.Times)
         {
-            var ordinal = _selected.IndexOf(column);
+            var ordinal = _selectedColumns.IndexOf(column);
             if (!row.IsDBNull(ordinal))
             {
                 if (_dialect.ReadTime(row, ordinal) is { } time)
@@ -506,7 +506,7 @@ internal sealed class TableReader(
     private async Task<WideTime> GetInitialTimeAsync(
         DbConnection connection, Cursor cursor, CancellationToken cancellation)
     {
-        var initial = settings.Config.GetLong(SourceConfig.Initial);
+        var initial = settings.Config.GetLong(SourceConfig.InitialTimestamp);
 
         // The value -1 means the database's current time.
         if (initial != -1)

@@ -39,7 +39,7 @@ public sealed class MqttSinkConnector : SinkConnector
         ConfigValues config, CancellationToken cancellation) => new(
     [
         .. MqttConfig.FindProblems(config),
-        .. ConfigChecks.ProblemsOf(MqttConfig.Kcql, () => _ = new TopicNames(config)),
+        .. ConfigChecks.CatchProblems(MqttConfig.Kcql, () => _ = new TopicNames(config)),
     ]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -55,5 +55,5 @@ public sealed class MqttSinkConnector : SinkConnector
     public override SinkTask CreateTask() => new MqttSinkTask();
 
     private Dictionary<string, string?> CreateTaskSettings(int index) =>
-        new(_settings.WithConverters()) { [MqttSourceConnector.Task] = index.ToString(CultureInfo.InvariantCulture) };
+        new(_settings.WithConverters()) { [MqttSourceConnector.TaskIndexKey] = index.ToString(CultureInfo.InvariantCulture) };
 }

@@ -60,12 +60,12 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
 
     protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
-        var taskSetting = config.Settings.GetValueOrDefault(MqttSourceConnector.Task);
+        var taskSetting = config.Settings.GetValueOrDefault(MqttSourceConnector.TaskIndexKey);
         var task = taskSetting is null ? 0 : int.Parse(taskSetting, CultureInfo.InvariantCulture);
         _topics = new TopicNames(config);
         _broker = new Broker(config, $"milena-{Context.ConnectorName}", task);
         _qos = (MqttQualityOfServiceLevel)MqttConfig.GetQos(config);
-        _isRetained = config.IsSet(MqttConfig.Retained);
+        _isRetained = config.IsEnabled(MqttConfig.Retained);
         _supportsProperties = config.GetString(MqttConfig.Version) == "5";
         return Task.CompletedTask;
     }

@@ -35,7 +35,7 @@ internal sealed class TopicNames(ConfigValues config)
     private static Dictionary<string, string> ReadKcqlTargets(ConfigValues config)
     {
         var targets = new Dictionary<string, string>();
-        if (config.FindAny(MqttConfig.Kcql) is { } kcql)
+        if (config.FindWithAlias(MqttConfig.Kcql) is { } kcql)
         {
             foreach (var statement in Kcql.Parse(kcql))
             {

@@ -18,7 +18,7 @@ internal sealed class IncomingMessage(MqttPublishPacket packet, IMqttChannelAdap
     public IMqttChannelAdapter Connection { get; set; } = connection;
 
     /// <summary>Whether the message's record has been written to the Kafka topic.</summary>
-    public bool HasArrived { get; set; }
+    public bool IsWritten { get; set; }
 }
 
 /// <summary>
@@ -92,7 +92,7 @@ internal sealed class Inbox
             }
         }
 
-        if (redelivered is { HasArrived: true })
+        if (redelivered is { IsWritten: true })
         {
             await AcknowledgeAsync(redelivered, cancellation);
         }
@@ -120,7 +120,7 @@ internal sealed class Inbox
         IMqttChannelAdapter connection;
         lock (_lock)
         {
-            message.HasArrived = true;
+            message.IsWritten = true;
             if (_unacknowledged.GetValueOrDefault(id) != message)
             {
                 // The broker has forgotten the session.

@@ -13,8 +13,8 @@ public sealed class MqttSourceConnector : SourceConnector
     internal const string Target = "kafka.topic";
 
     /// <summary>The settings that give a task its index and the number of tasks.</summary>
-    internal const string Task = "milena.task";
-    internal const string Tasks = "milena.tasks";
+    internal const string TaskIndexKey = "milena.task";
+    internal const string TaskCountKey = "milena.tasks";
 
     private ConfigValues _config = null!;
 
@@ -48,7 +48,7 @@ public sealed class MqttSourceConnector : SourceConnector
     {
         var sharedProblems = MqttConfig.FindProblems(config);
         var topicsKey = config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql;
-        return new([.. sharedProblems, .. ConfigChecks.ProblemsOf(topicsKey, () => Subscription.FromConfig(config))]);
+        return new([.. sharedProblems, .. ConfigChecks.CatchProblems(topicsKey, () => Subscription.FromConfig(config))]);
     }
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -80,14 +80,14 @@ public sealed class MqttSourceConnector : SourceConnector
     private Dictionary<string, string?> CreateTaskSettings(int index, int count) =>
         new(_config.Settings.WithConverters())
         {
-            [Task] = index.ToString(CultureInfo.InvariantCulture),
-            [Tasks] = count.ToString(CultureInfo.InvariantCulture),
+            [TaskIndexKey] = index.ToString(CultureInfo.InvariantCulture),
+            [TaskCountKey] = count.ToString(CultureInfo.InvariantCulture),
         };
 
     private static string? FindMessageLossWarning(ConfigValues config)
     {
         var qos = MqttConfig.GetQos(config);
-        var isCleanSession = config.IsSet(MqttConfig.CleanSession);
+        var isCleanSession = config.IsEnabled(MqttConfig.CleanSession);
         if (qos == 0)
         {
             return $"With {MqttConfig.Qos}=0, messages are lost while the connector is away. "

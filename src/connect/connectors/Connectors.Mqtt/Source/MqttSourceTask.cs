@@ -7,8 +7,8 @@ namespace Milena.Connectors.Mqtt;
 /// <summary>Converts messages to records, and acknowledges each message once its record is written to the topic.</summary>
 internal sealed class MqttSourceTask : SourceTask
 {
-    private const string Client = "client";
-    private const string Subscribed = "subscribed";
+    private const string ClientIdKey = "client";
+    private const string SubscriptionsKey = "subscribed";
     private const int MaxRecords = 1000;
 
     /// <summary>
@@ -23,17 +23,17 @@ internal sealed class MqttSourceTask : SourceTask
     private Dictionary<string, object?> _offset = [];
     private IReadOnlyList<Subscription> _subscriptions = [];
     private Subscriber? _subscriber;
-    private TimeSpan _wait = ShortestWait;
+    private TimeSpan _pollTimeout = ShortestWait;
 
     public override async Task StartAsync(
         ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        var taskIndex = GetIntSetting(MqttSourceConnector.Task, 0);
-        var taskCount = GetIntSetting(MqttSourceConnector.Tasks, 1);
+        var taskIndex = GetIntSetting(MqttSourceConnector.TaskIndexKey, 0);
+        var taskCount = GetIntSetting(MqttSourceConnector.TaskCountKey, 1);
         var broker = new Broker(config, $"milena-{context.ConnectorName}", taskIndex);
         var qos = MqttConfig.GetQos(config);
         _subscriptions = Subscription.ForTask(Subscription.FromConfig(config), taskIndex, taskCount);
-        _partition = new Dictionary<string, object?> { [Client] = broker.ClientId };
+        _partition = new Dictionary<string, object?> { [ClientIdKey] = broker.ClientId };
         List<string> filters = [.. _subscriptions.Select(subscription => subscription.Filter).Distinct()];
 
         // The offset stores the subscriptions, so that unwanted ones can be removed: the broker keeps them with the
@@ -41,13 +41,13 @@ internal sealed class MqttSourceTask : SourceTask
         var storedOffset = await context.FindOffsetAsync(_partition, cancellation);
         var prefix = $"{qos}\n";
         string[] previousFilters = [];
-        if (storedOffset?.GetValueOrDefault(Subscribed) is string stored
+        if (storedOffset?.GetValueOrDefault(SubscriptionsKey) is string stored
             && stored.StartsWith(prefix, StringComparison.Ordinal))
         {
             previousFilters = stored[prefix.Length..].Split('\n');
         }
 
-        _offset = new Dictionary<string, object?> { [Subscribed] = prefix + string.Join('\n', filters) };
+        _offset = new Dictionary<string, object?> { [SubscriptionsKey] = prefix + string.Join('\n', filters) };
         _subscriber = new Subscriber(
             broker, filters, previousFilters, qos, _inbox, reason => context.ReportFailure("broker", reason));
         _subscriber.Start();
@@ -60,16 +60,16 @@ internal sealed class MqttSourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var timeout = _inFlight.Count > 0 ? _wait : MaxWait;
+        var timeout = _inFlight.Count > 0 ? _pollTimeout : MaxWait;
         var messages = await _inbox.TakeAsync(MaxRecords, timeout, cancellation);
         if (messages.Count == 0)
         {
-            _wait = _wait * 2 < MaxWait ? _wait * 2 : MaxWait;
-            await _subscriber!.CheckAsync();
+            _pollTimeout = _pollTimeout * 2 < MaxWait ? _pollTimeout * 2 : MaxWait;
+            await _subscriber!.ThrowIfFailedAsync();
             return [];
         }
 
-        _wait = ShortestWait;
+        _pollTimeout = ShortestWait;
         var records = new List<SourceRecord>(messages.Count);
         foreach (var message in messages)
         {

@@ -24,22 +24,22 @@ internal sealed class Subscriber(
     private readonly CancellationTokenSource _stopping = new();
     private readonly InboxAdapterFactory _adapters = new(inbox);
     private IReadOnlyList<string> _subscribed = subscribed;
-    private Task _running = Task.CompletedTask;
+    private Task _connectionLoop = Task.CompletedTask;
     private volatile Exception? _failure;
 
     /// <summary>Starts the connection loop. A lost connection is thrown as retriable, which makes the loop reconnect.</summary>
     public void Start() =>
-        _running = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
+        _connectionLoop = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
             .Unless(error => error is not RetriableException, error => _failure = error)
             .Start(async () => throw new RetriableException(await RunConnectionAsync()), _stopping.Token);
 
     /// <exception cref="ConnectException">The broker has refused the connection or a subscription.</exception>
-    public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
+    public Task ThrowIfFailedAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _running;
+        await _connectionLoop;
         _stopping.Dispose();
     }
 

@@ -11,9 +11,9 @@ namespace Milena.Connectors.Mqtt;
 /// <param name="Target">The Kafka topic, or <c>$</c> to derive it from each message's MQTT topic.</param>
 internal sealed partial record Subscription(string Filter, string Target)
 {
-    private const string Shared = "$share/";
+    private const string SharedPrefix = "$share/";
 
-    public bool IsShared => Filter.StartsWith(Shared, StringComparison.Ordinal);
+    public bool IsShared => Filter.StartsWith(SharedPrefix, StringComparison.Ordinal);
 
     /// <exception cref="ConfigException">No subscription is configured, or a filter is invalid.</exception>
     public static IReadOnlyList<Subscription> FromConfig(ConfigValues config)
@@ -53,7 +53,7 @@ internal sealed partial record Subscription(string Filter, string Target)
 
     private static List<Subscription> ReadSubscriptions(ConfigValues config)
     {
-        if (config.FindAny(MqttConfig.Kcql) is { } kcql)
+        if (config.FindWithAlias(MqttConfig.Kcql) is { } kcql)
         {
             return [.. Kcql.Parse(kcql).Select(statement => new Subscription(statement.Source, statement.Target))];
         }

@@ -26,17 +26,17 @@ internal sealed class ChangeSource(
     /// Whether the binlog is streamed. A preview never streams, because it would connect with the same replica id and
     /// displace the running connector.
     /// </summary>
-    private bool HasChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
+    private bool StreamsChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
 
-    private MissedChanges Missed => new(settings, context, forget: ForgetPosition);
+    private MissedChanges MissedChangesHandler => new(settings, context, forget: ForgetPosition);
 
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
-        Missed.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), DescribeMissingLog, cancellation);
+        MissedChangesHandler.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), DescribeMissingLog, cancellation);
 
     /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
-        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
+        if (_stream?.IdlePosition is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
         {
             return null;
         }
@@ -94,7 +94,7 @@ internal sealed class ChangeSource(
         var catalog = new TableCatalog(session, settings, state.IsMariaDb);
         var tables = await catalog.ListAsync(cancellation);
         ReportStartupWarnings(state, tables);
-        if (HasChanges)
+        if (StreamsChanges)
         {
             await state.CheckAsync(session, tables, cancellation);
             var cascading = state.LogsCascades ? [] : await catalog.FindCascadingAsync(tables, cancellation);
@@ -109,9 +109,9 @@ internal sealed class ChangeSource(
         {
             await using var snapshotSession = await server.OpenAsync(cancellation);
             var snapshot = new Snapshot(server, snapshotSession, state, settings, _envelope, context, types);
-            var streamStart = await snapshot.BeginAsync(HasChanges, cancellation);
+            var streamStart = await snapshot.BeginAsync(StreamsChanges, cancellation);
             var snapshotPoint = streamStart.Point;
-            if (HasChanges)
+            if (StreamsChanges)
             {
                 await history.LoadAsync(cancellation);
                 (streamStart, rewrites) = await ChooseStreamStartAsync(session, state, streamStart, cancellation);
@@ -135,7 +135,7 @@ internal sealed class ChangeSource(
             _hasSnapshot = true;
             _position = streamStart;
         }
-        else if (HasChanges)
+        else if (StreamsChanges)
         {
             _position = _position is null
                 ? await state.FindEndAsync(session, cancellation)
@@ -143,7 +143,7 @@ internal sealed class ChangeSource(
             await history.LoadAsync(cancellation);
         }
 
-        if (!HasChanges)
+        if (!StreamsChanges)
         {
             yield break;
         }
@@ -192,7 +192,7 @@ internal sealed class ChangeSource(
         var start = await CompletePositionAsync(session, state, snapshotPosition, cancellation);
         if (_position is not null)
         {
-            Missed.Report("the server's log does not continue at the offset");
+            MissedChangesHandler.Report("the server's log does not continue at the offset");
         }
 
         return (start, []);
@@ -215,7 +215,7 @@ internal sealed class ChangeSource(
             return resumePosition;
         }
 
-        return resumePosition with { FileCreated = await LogReader.FindCreatedAsync(server, resumePosition.Point.File, cancellation) };
+        return resumePosition with { FileCreated = await LogReader.FindFileCreationTimeAsync(server, resumePosition.Point.File, cancellation) };
     }
 
     /// <summary>Returns the reason why streaming from a position would miss changes, or null if none is found.</summary>
@@ -228,7 +228,7 @@ internal sealed class ChangeSource(
     {
         if (from.FileCreated is { } created && from.LogOf == state.Identity)
         {
-            var actualCreated = await LogReader.FindCreatedAsync(server, from.Point.File, cancellation);
+            var actualCreated = await LogReader.FindFileCreationTimeAsync(server, from.Point.File, cancellation);
             var wasReset = actualCreated != created;
             if (actualCreated is null)
             {
@@ -292,10 +292,10 @@ internal sealed class ChangeSource(
         }
 
         string? columnsWarning = null;
-        if (!state.LogsColumns && HasChanges)
+        if (!state.LogsColumns && StreamsChanges)
         {
             columnsWarning = "The server's log does not name columns, so the connector fails if a table is changed while it is stopped or far behind. "
-                + $"{TableHistory.Advice}.";
+                + $"{TableHistory.FullMetadataAdvice}.";
         }
 
         context.ReportStatus("tables", tablesWarning);

@@ -31,7 +31,7 @@ internal sealed class ChangeStream(
     /// <summary>
     /// The position after the last transaction, or null while a transaction is being read. Safe to read from any thread.
     /// </summary>
-    public Position? Rest => _idlePosition;
+    public Position? IdlePosition => _idlePosition;
 
     /// <inheritdoc cref="IChangeSource.IsWithinChange"/>
     public bool IsWithinChange { get; private set; }
@@ -76,7 +76,7 @@ internal sealed class ChangeStream(
 
             endsTransaction = statement.Kind is StatementKind.Commit or StatementKind.Rollback
                 or StatementKind.CommitXa or StatementKind.RollbackXa
-                || !_transaction!.HasBegun;
+                || !_transaction!.AwaitsCommit;
         }
         else if (RowsEvent.FindOperation(logEvent.Type) is not null)
         {
@@ -194,7 +194,7 @@ internal sealed class ChangeStream(
             await history.TrackAsync(statement, cancellation);
         }
 
-        if (statement.ReplacesRows)
+        if (statement.IsLoggedInsteadOfRows)
         {
             await CheckLoggedStatementAsync(statement, logEvent.End, cancellation);
         }
@@ -236,7 +236,7 @@ internal sealed class ChangeStream(
     private async Task CheckLoggedStatementAsync(
         Statement statement, BinlogPosition end, CancellationToken cancellation)
     {
-        if (await programs.FindReachedAsync(statement, history.Names, cancellation) is { } affectedTable)
+        if (await programs.DescribeAffectedTableAsync(statement, history.Names, cancellation) is { } affectedTable)
         {
             throw new MissedChangesException(
                 $"the log has a statement on {affectedTable} in place of its rows before {end}. Every session needs binlog_format=ROW");
@@ -274,7 +274,7 @@ internal sealed class ChangeStream(
                 continue;
             }
 
-            if (!transaction.IsRepeated)
+            if (!transaction.IsRowAlreadyDelivered)
             {
                 var oldRow = rows.Operation == "c" ? null : values;
                 var newRow = rows.Operation == "d" ? null : after;
@@ -304,7 +304,7 @@ internal sealed class ChangeStream(
     {
         // A row that an earlier run delivered is dropped. Its records were still built, so that later records get the
         // correct sequence numbers within the transaction.
-        if (_transaction!.IsRepeated)
+        if (_transaction!.IsRowAlreadyDelivered)
         {
             yield break;
         }

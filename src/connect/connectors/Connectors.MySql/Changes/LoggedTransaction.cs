@@ -25,7 +25,7 @@ internal sealed class LoggedTransaction
             var domain = body.ReadLittleEndian(4);
             Gtid = $"{domain}-{first.ServerId}-{sequence}";
             IsMariaDbXaCommit = first.HasMariaDbFlag(MariaDbGtidFlags.CompletedXa);
-            HasBegun = !first.HasMariaDbFlag(MariaDbGtidFlags.Standalone) || IsMariaDbXaCommit;
+            AwaitsCommit = !first.HasMariaDbFlag(MariaDbGtidFlags.Standalone) || IsMariaDbXaCommit;
         }
         else if (!first.IsStatement)
         {
@@ -39,9 +39,9 @@ internal sealed class LoggedTransaction
             var server = new Guid(body.ReadBytes(16).Span, bigEndian: true);
             var number = body.ReadLittleEndian(8);
             Gtid = first.Type == EventType.Gtid ? $"{server}:{number}" : null;
-            if (body.Rest.Length >= LogicalClockBytes + CommitTimeBytes)
+            if (body.Remaining.Length >= LogicalClockBytes + CommitTimeBytes)
             {
-                TimeUs = new ByteReader(body.Rest[LogicalClockBytes..]).ReadLittleEndian(CommitTimeBytes)
+                TimeUs = new ByteReader(body.Remaining[LogicalClockBytes..]).ReadLittleEndian(CommitTimeBytes)
                     & CommitTimeMask;
             }
         }
@@ -61,7 +61,7 @@ internal sealed class LoggedTransaction
     public TransactionRecords Records { get; }
 
     /// <summary>True if the transaction continues until a commit event; false if it is a single statement.</summary>
-    public bool HasBegun { get; private set; }
+    public bool AwaitsCommit { get; private set; }
 
     public bool IsMariaDbXaCommit { get; }
 
@@ -71,7 +71,7 @@ internal sealed class LoggedTransaction
     public ImmutableDictionary<string, long> Rows { get; private set; }
 
     /// <summary>Whether an earlier run has delivered the row that was counted last.</summary>
-    public bool IsRepeated { get; private set; }
+    public bool IsRowAlreadyDelivered { get; private set; }
 
     private Dictionary<TableName, long> RowCountsByTable { get; } = [];
 
@@ -81,8 +81,8 @@ internal sealed class LoggedTransaction
         var count = RowCountsByTable.GetValueOrDefault(table) + 1;
         RowCountsByTable[table] = count;
         _rowCount++;
-        IsRepeated = count <= _deliveredRowCounts.GetValueOrDefault(name);
-        if (!IsRepeated)
+        IsRowAlreadyDelivered = count <= _deliveredRowCounts.GetValueOrDefault(name);
+        if (!IsRowAlreadyDelivered)
         {
             Rows = Rows.SetItem(name, count);
         }
@@ -98,13 +98,13 @@ internal sealed class LoggedTransaction
         switch (statement.Kind)
         {
             case StatementKind.Begin or StatementKind.BeginXa:
-                HasBegun = true;
+                AwaitsCommit = true;
                 break;
             case StatementKind.Savepoint:
-                _savepoints[statement.LastName] = _rowCount;
+                _savepoints[statement.SavepointName] = _rowCount;
                 break;
             case StatementKind.Rollback when _rowCount > 0:
-            case StatementKind.RollbackToSavepoint when _rowCount > _savepoints.GetValueOrDefault(statement.LastName):
+            case StatementKind.RollbackToSavepoint when _rowCount > _savepoints.GetValueOrDefault(statement.SavepointName):
                 throw new MissedChangesException(
                     $"a rollback before {end} takes back rows that the log has, and that were delivered");
         }

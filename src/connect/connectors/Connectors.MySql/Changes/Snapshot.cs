@@ -13,7 +13,7 @@ internal sealed class Snapshot(
     ISourceTaskContext context,
     ColumnTypes types)
 {
-    private const string Subject = "snapshot";
+    private const string StatusKey = "snapshot";
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
 
@@ -48,7 +48,7 @@ internal sealed class Snapshot(
         // MySQL does not report a snapshot's binlog position, so writes are blocked while the position is read and the
         // snapshot starts. Closing the lock session releases the lock.
         await using var lockSession = await server.OpenAsync(cancellation);
-        if (settings.Locks)
+        if (settings.LocksForSnapshot)
         {
             await LockTablesAsync(lockSession, cancellation);
         }
@@ -59,14 +59,14 @@ internal sealed class Snapshot(
         }
 
         var position = await state.FindEndAsync(lockSession, cancellation);
-        await session.QueryAsync(TableRows.Begin, cancellation);
+        await session.QueryAsync(TableRows.BeginSnapshotSql, cancellation);
         _scannedUpTo = position.Point;
         return position;
     }
 
     /// <summary>The tables to read. Call it after <see cref="BeginAsync"/>.</summary>
     public async Task<List<TableName>> ListAsync(CancellationToken cancellation) =>
-        (await _catalog.ListAsync(cancellation)).FindAll(table => settings.HasRows(table.Database, table.Name));
+        (await _catalog.ListAsync(cancellation)).FindAll(table => settings.IsInSnapshot(table.Database, table.Name));
 
     /// <param name="at">The snapshot's binlog position, from <see cref="BeginAsync"/>.</param>
     /// <param name="next">The position at which streaming starts afterwards.</param>
@@ -83,23 +83,23 @@ internal sealed class Snapshot(
             var after = row.Table.RowOf(row.Values);
             var source = new Origin(row.Mark, at, Envelope.NowUs).ToSource(envelope, settings, row.Table);
             var offset = row.IsLast ? next.ToOffset() : snapshotOffset;
-            yield return envelope.Change(row.Table, "r", key, null, after, source, offset);
+            yield return envelope.CreateChange(row.Table, "r", key, null, after, source, offset);
         }
 
-        context.ReportStatus(Subject, null);
+        context.ReportStatus(StatusKey, null);
     }
 
     private async Task<Position> BeginWithoutLocksAsync(CancellationToken cancellation)
     {
         if (!state.HasLog)
         {
-            await session.QueryAsync(TableRows.Begin, cancellation);
+            await session.QueryAsync(TableRows.BeginSnapshotSql, cancellation);
             return new Position(new BinlogPosition("none", 0), null, state.Identity);
         }
 
         // Read the binlog position first, so that a later streaming run may repeat changes but never skips any.
         var end = await state.FindEndAsync(session, cancellation);
-        await session.QueryAsync(TableRows.Begin, cancellation);
+        await session.QueryAsync(TableRows.BeginSnapshotSql, cancellation);
         return state.IsMariaDb ? await state.FindSnapshotAsync(session, cancellation) : end;
     }
 
@@ -116,7 +116,7 @@ internal sealed class Snapshot(
                 "The snapshot waits, because an XA transaction is prepared and has not ended. XA RECOVER lists it.");
         }
 
-        await session.QueryAsync(TableRows.Begin, cancellation);
+        await session.QueryAsync(TableRows.BeginSnapshotSql, cancellation);
         var snapshotPosition = await state.FindSnapshotAsync(session, cancellation);
         var commits = new List<(BinlogPosition End, Statement Statement)>();
         await LogReader.ScanAsync(
@@ -140,7 +140,7 @@ internal sealed class Snapshot(
             var end = await state.FindEndAsync(session, cancellation);
             _scannedUpTo = await LogReader.ScanAsync(
                 server, from, end.Point, StatementKind.Definition, _ddlSinceStart, cancellation);
-            if (_ddlSinceStart.Exists(entry => entry.Statement.Renames && entry.Statement.Touches(name)))
+            if (_ddlSinceStart.Exists(entry => entry.Statement.RenamesTable && entry.Statement.Touches(name)))
             {
                 throw new RetriableException(
                     $"{name} was renamed or swapped during the snapshot. All rows are read again.");
@@ -158,13 +158,13 @@ internal sealed class Snapshot(
     private async Task LockTablesAsync(Session lockSession, CancellationToken cancellation)
     {
         var tables = await _catalog.ListAsync(cancellation);
-        await lockSession.QueryAsync($"SET lock_wait_timeout = {settings.LockSeconds}", cancellation);
+        await lockSession.QueryAsync($"SET lock_wait_timeout = {settings.LockTimeoutSeconds}", cancellation);
         try
         {
             await lockSession.QueryAsync("FLUSH TABLES WITH READ LOCK", cancellation);
         }
         catch (ServerException e)
-            when (e.Code is ServerException.RightMissing or ServerException.AccessDenied && tables.Count > 0)
+            when (e.Code is ServerException.PrivilegeMissing or ServerException.AccessDenied && tables.Count > 0)
         {
             // Managed servers do not allow the global lock, so lock the tables.
             await lockSession.QueryAsync(
@@ -177,13 +177,13 @@ internal sealed class Snapshot(
     {
         foreach (var (index, name) in tables.Index())
         {
-            context.ReportStatus(Subject, $"Reads the rows of {name}, table {index + 1} of {tables.Count}.");
+            context.ReportStatus(StatusKey, $"Reads the rows of {name}, table {index + 1} of {tables.Count}.");
             // From here on, the transaction's metadata lock prevents other sessions from altering the table.
             var definition = await _catalog.DescribeAsync(name, cancellation)
                 ?? throw new RetriableException(
                     $"{name} was dropped during the snapshot, or the user may not read it.");
             await CheckNotRenamedAsync(name, cancellation);
-            var table = types.Capture(name, definition, settings.SourceSchema);
+            var table = types.CreateCapturedTable(name, definition, settings.SourceSchema);
             await foreach (var row in TableRows.ReadAsync(session, table, definition.Columns, "", cancellation))
             {
                 yield return row;

@@ -64,7 +64,7 @@ internal sealed class AddedTables : IAsyncDisposable
     {
         Watermarks.OnDefinition(definition);
         var names = definition.Tables.Select(_state.NormalizeName).Where(_settings.IsCaptured).ToList();
-        var changesTableList = definition.Creates || definition.Renames || definition.Drops;
+        var changesTableList = definition.CreatesTable || definition.RenamesTable || definition.DropsTables;
         if (!_settings.HasIncrementalSnapshots || !changesTableList)
         {
             return false;
@@ -81,12 +81,12 @@ internal sealed class AddedTables : IAsyncDisposable
         var before = _progress.Current;
         foreach (var name in names)
         {
-            var mayHaveExisted = definition.MayFindTable && known.Contains(name);
-            if (definition.Renames)
+            var mayHaveExisted = definition.IsCreateIfNotExists && known.Contains(name);
+            if (definition.RenamesTable)
             {
                 _progress.Forget(await _chunks.DescribeAsync(_catalog, name, cancellation));
             }
-            else if (definition.Creates && !mayHaveExisted && !Rewrites.Any(statement => statement.Touches(name)))
+            else if (definition.CreatesTable && !mayHaveExisted && !Rewrites.Any(statement => statement.Touches(name)))
             {
                 // A new table needs no snapshot, because all its rows will be in the binlog. Wait until the table is visible, so that the next listing includes it.
                 await _catalog.WaitForAsync(name, cancellation);

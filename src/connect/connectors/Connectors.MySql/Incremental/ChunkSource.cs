@@ -75,7 +75,7 @@ internal sealed class ChunkSource(
         foreach (var name in await catalog.ListAsync(cancellation))
         {
             var isPending = progress.Current?.Has(ToListedTable(name)) == false
-                && settings.HasRows(name.Database, name.Name);
+                && settings.IsInSnapshot(name.Database, name.Name);
             var table = isPending ? await DescribeAsync(catalog, name, cancellation) : ToListedTable(name);
             tables.Add(table);
         }
@@ -179,7 +179,7 @@ internal sealed class ChunkSource(
                 "a key may have bytes that are no letters, so the table will be read in one piece");
         }
 
-        var table = types.Capture(name, definition, settings.SourceSchema);
+        var table = types.CreateCapturedTable(name, definition, settings.SourceSchema);
         await foreach (var row in TableRows.ReadAsync(
             session, table, definition.Columns, order?.BuildClauses(query) ?? "", cancellation))
         {

@@ -19,10 +19,10 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     /// <summary>
     /// How far the server has sent its binlog. Unlike <see cref="Position"/>, this also advances over events between transactions.
     /// </summary>
-    private BinlogPosition? _sent = from.LogOf == state.Identity ? from.Point : null;
+    private BinlogPosition? _receivedUpTo = from.LogOf == state.Identity ? from.Point : null;
 
     /// <summary>The end of the last transaction.</summary>
-    private BinlogPosition? _committed = from.LogOf == state.Identity ? from.Point : null;
+    private BinlogPosition? _lastCommitEnd = from.LogOf == state.Identity ? from.Point : null;
 
     public Position Position { get; private set; } = from;
 
@@ -32,14 +32,14 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
         Position = position;
         if (isCommit)
         {
-            _committed = sent;
+            _lastCommitEnd = sent;
         }
 
         lock (_lock)
         {
-            if (_sent is not { } earlier || !sent.IsBefore(earlier))
+            if (_receivedUpTo is not { } earlier || !sent.IsBefore(earlier))
             {
-                _sent = sent;
+                _receivedUpTo = sent;
             }
         }
     }
@@ -69,7 +69,7 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     {
         lock (_lock)
         {
-            return _sent is { } sent && !sent.IsBefore(point);
+            return _receivedUpTo is { } sent && !sent.IsBefore(point);
         }
     }
 
@@ -89,8 +89,8 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
         await WaitForLastChangeAsync(session, table, cancellation);
         var isVisible = state.IsMariaDb
             || await state.FindGapAsync(session, Position with { LogOf = null }, cancellation) is null;
-        await session.QueryAsync(TableRows.Begin, cancellation);
-        if (state.IsMariaDb && _committed is { } end)
+        await session.QueryAsync(TableRows.BeginSnapshotSql, cancellation);
+        if (state.IsMariaDb && _lastCommitEnd is { } end)
         {
             var snapshot = await state.FindSnapshotAsync(session, cancellation);
             isVisible = !snapshot.Point.IsBefore(end);

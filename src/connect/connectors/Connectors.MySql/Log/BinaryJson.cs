@@ -194,8 +194,8 @@ internal static class BinaryJson
         SqlDate => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), digits: 0)[..10]}\"",
         SqlTime => $"\"{StoredValues.FormatTime(reader.ReadLittleEndian(8), digits: 6)}\"",
         SqlTimestamp or SqlDateTime => $"\"{StoredValues.FormatDateTime(reader.ReadLittleEndian(8), digits: 6)}\"",
-        SqlVarString => WriteString(new StringBuilder(), reader.ReadString(reader.Rest.Length)).ToString(),
-        _ => $"\"base64:type{type}:{FormatBase64Lines(reader.Rest.Span)}\"",
+        SqlVarString => WriteString(new StringBuilder(), reader.ReadString(reader.Remaining.Length)).ToString(),
+        _ => $"\"base64:type{type}:{FormatBase64Lines(reader.Remaining.Span)}\"",
     };
 
     private static string FormatBase64Lines(ReadOnlySpan<byte> bytes)

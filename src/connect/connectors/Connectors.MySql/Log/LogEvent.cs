@@ -100,7 +100,7 @@ internal sealed record LogEvent(
         var header = isColumn && data.IsEmpty ? 0 : reader.ReadByte();
         if (isColumn && header == 0)
         {
-            return reader.Rest;
+            return reader.Remaining;
         }
 
         var length = reader.ReadBigEndian(header & LengthSizeMask);
@@ -110,7 +110,7 @@ internal sealed record LogEvent(
                 $"Compressed data of the kind {header} with {length} bytes is not supported.");
         }
 
-        var input = new MemoryStream(reader.Rest.ToArray());
+        var input = new MemoryStream(reader.Remaining.ToArray());
         var output = new byte[length];
         var isRawDeflate = isColumn && (header & RawDeflateFlag) != 0;
         using Stream stream = isRawDeflate

@@ -23,8 +23,8 @@ internal static class LogReader
     private const long FirstEventPosition = 4;
     private const int ChecksumBytes = 4;
     private const int IgnorableFlag = 0x80;
-    private const byte Dump = 0x12;
-    private const byte DumpByGtid = 0x1E;
+    private const byte BinlogDumpCommand = 0x12;
+    private const byte BinlogDumpGtidCommand = 0x1E;
     private const byte NonBlockingFlag = 1;
     private const byte ThroughGtidFlag = 4;
 
@@ -36,7 +36,7 @@ internal static class LogReader
     private const string SessionSetupSql = "SET @master_heartbeat_period = 5000000000, @source_heartbeat_period = 5000000000, "
         + "@master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4";
 
-    private static readonly TimeSpan MaxSilence = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(1);
 
     /// <param name="gtids">The transactions that the server should skip, or null to start at <paramref name="from"/>.</param>
     /// <param name="serverId">
@@ -107,7 +107,7 @@ internal static class LogReader
     }
 
     /// <returns>When the server created a file, in seconds since 1970; null if it has no such file.</returns>
-    public static async Task<long?> FindCreatedAsync(Server server, string file, CancellationToken cancellation)
+    public static async Task<long?> FindFileCreationTimeAsync(Server server, string file, CancellationToken cancellation)
     {
         try
         {
@@ -161,13 +161,13 @@ internal static class LogReader
         if (gtids is null)
         {
             var position = BitConverter.GetBytes((uint)from.Position);
-            return [Dump, .. position, flags, 0, .. id, .. Encoding.UTF8.GetBytes(from.File)];
+            return [BinlogDumpCommand, .. position, flags, 0, .. id, .. Encoding.UTF8.GetBytes(from.File)];
         }
 
         var gtidBytes = gtids.ToBytes();
         return
         [
-            DumpByGtid,
+            BinlogDumpGtidCommand,
             (byte)(flags | ThroughGtidFlag), 0,
             .. id,
             0, 0, 0, 0, // The length of the file name, which is empty.
@@ -182,7 +182,7 @@ internal static class LogReader
     {
         try
         {
-            idleTimeout.CancelAfter(MaxSilence);
+            idleTimeout.CancelAfter(IdleTimeout);
             return await packets.ReadAsync(idleTimeout.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -208,10 +208,10 @@ internal static class LogReader
         var isIgnorable = (flags & IgnorableFlag) != 0;
         if (end == 0)
         {
-            return new LogEvent(type, time, serverId, last.Position, last, isIgnorable, reader.Rest);
+            return new LogEvent(type, time, serverId, last.Position, last, isIgnorable, reader.Remaining);
         }
 
-        return new LogEvent(type, time, serverId, end - size, last with { Position = end }, isIgnorable, reader.Rest);
+        return new LogEvent(type, time, serverId, end - size, last with { Position = end }, isIgnorable, reader.Remaining);
     }
 
     /// <summary>
@@ -231,7 +231,7 @@ internal static class LogReader
             }
         }
 
-        var input = new MemoryStream(reader.Rest.ToArray());
+        var input = new MemoryStream(reader.Remaining.ToArray());
         using Stream stream = compression switch
         {
             Zstandard => new DecompressionStream(input),

@@ -44,7 +44,7 @@ internal sealed class RowsEvent(LogEvent logEvent)
             reader.ReadBytes(reader.ReadLittleEndian(2) - 2);
         }
 
-        if (reader.ReadPackedInt() != table.Width)
+        if (reader.ReadPackedInt() != table.ColumnCount)
         {
             throw new InvalidDataException(
                 $"The rows before {logEvent.End} have other columns than their table {table.Name}.");
@@ -53,14 +53,14 @@ internal sealed class RowsEvent(LogEvent logEvent)
         var imageCount = Operation == "u" ? 2 : 1;
         for (var image = 0; image < imageCount; image++)
         {
-            var present = reader.ReadBytes((table.Width + 7) / 8);
-            if (Enumerable.Range(0, table.Width).Any(i => (present.Span[i / 8] & (1 << (i % 8))) == 0))
+            var present = reader.ReadBytes((table.ColumnCount + 7) / 8);
+            if (Enumerable.Range(0, table.ColumnCount).Any(i => (present.Span[i / 8] & (1 << (i % 8))) == 0))
             {
                 throw new MissedChangesException(
                     $"the rows of {table.Name} before {logEvent.End} lack columns. Every session needs binlog_row_image=FULL");
             }
         }
 
-        return logEvent.Type >= EventType.CompressedWriteRows ? new ByteReader(LogEvent.Inflate(reader.Rest)) : reader;
+        return logEvent.Type >= EventType.CompressedWriteRows ? new ByteReader(LogEvent.Inflate(reader.Remaining)) : reader;
     }
 }

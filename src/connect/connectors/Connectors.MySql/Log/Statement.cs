@@ -56,30 +56,30 @@ internal sealed partial class Statement
     public IReadOnlyList<TableName> Tables { get; }
 
     /// <summary>Whether the statement may rename or swap tables, so that a name refers to different rows afterwards.</summary>
-    public bool Renames => Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
+    public bool RenamesTable => Kind == StatementKind.Definition && GetWord(0) != "DROP" && Tables.Count > 1;
 
-    public bool Creates =>
+    public bool CreatesTable =>
         Kind == StatementKind.Definition && GetWord(0) == "CREATE" && GetWord(SkipWords(1, "OR", "REPLACE")) == "TABLE";
 
     /// <summary>Whether this is CREATE TABLE IF NOT EXISTS. MySQL logs it even if the table already exists.</summary>
-    public bool MayFindTable => Creates && GetWord(2) == "IF";
+    public bool IsCreateIfNotExists => CreatesTable && GetWord(2) == "IF";
 
     /// <summary>Whether the statement may drop or rename a column.</summary>
     public bool ReplacesColumns => GetWord(0) == "ALTER" && HasAnyWord("DROP", "RENAME", "CHANGE");
 
-    public bool Drops => Kind == StatementKind.Definition && GetWord(0) == "DROP" && GetWord(1) != "INDEX";
+    public bool DropsTables => Kind == StatementKind.Definition && GetWord(0) == "DROP" && GetWord(1) != "INDEX";
 
     /// <summary>
     /// Whether this is DDL that may remove, add or convert rows, or change their keys. Such changes produce no row events.
     /// </summary>
     public bool RewritesRows => Kind == StatementKind.Definition && GetWord(0) switch
     {
-        "ALTER" => Renames
+        "ALTER" => RenamesTable
             || HasWord("DROP", "PARTITION")
             || HasAnyWord("IGNORE", "MODIFY", "CHANGE", "CONVERT", "PRIMARY", "TRUNCATE", "DISCARD", "IMPORT"),
         "CREATE" => HasWord("REPLACE", "TABLE"),
-        _ => Drops
-            || Renames
+        _ => DropsTables
+            || RenamesTable
             || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
     };
 
@@ -87,7 +87,7 @@ internal sealed partial class Statement
     /// Whether the statement is logged instead of its rows. Row-based logging writes <c>CREATE TABLE</c> without its
     /// query.
     /// </summary>
-    public bool ReplacesRows => Kind == StatementKind.Rows || (Creates && HasQuery);
+    public bool IsLoggedInsteadOfRows => Kind == StatementKind.Rows || (CreatesTable && HasQuery);
 
     /// <summary>The transaction id of an XA statement. Servers log it in a canonical form, after two keywords such as XA COMMIT.</summary>
     public string Xid => _text.Split(' ', 3)[^1];
@@ -95,7 +95,7 @@ internal sealed partial class Statement
     public long Thread { get; private init; }
 
     /// <summary>The name of a savepoint.</summary>
-    public string LastName => _tokens[^1].Text;
+    public string SavepointName => _tokens[^1].Text;
 
     /// <summary>Reads the statement of a query event.</summary>
     public static Statement Read(LogEvent logEvent)
@@ -116,7 +116,7 @@ internal sealed partial class Statement
 
         var mode = ReadSqlMode(reader.ReadBytes(variablesLength).Span);
         var database = reader.ReadString(nameLength + 1)[..^1];
-        var text = logEvent.Type == EventType.CompressedQuery ? LogEvent.Inflate(reader.Rest) : reader.Rest;
+        var text = logEvent.Type == EventType.CompressedQuery ? LogEvent.Inflate(reader.Remaining) : reader.Remaining;
         return new Statement(Encoding.UTF8.GetString(text.Span), database, (mode & NoBackslashEscapes) == 0)
         {
             Thread = thread,

@@ -10,7 +10,7 @@ internal static class StoredValues
     private const byte SignBit = 0x80;
     private const int MicrosBits = 24;
 
-    private static ReadOnlySpan<byte> BytesOfDigits => [0, 1, 1, 2, 2, 3, 3, 4, 4, 4];
+    private static ReadOnlySpan<byte> BytesByDigitCount => [0, 1, 1, 2, 2, 3, 3, 4, 4, 4];
 
     /// <summary>
     /// Reads a DECIMAL. It is stored in big-endian groups of nine digits, with a shorter group at each end. The first
@@ -22,7 +22,7 @@ internal static class StoredValues
         var fullGroups = (integerDigits / DigitsPerGroup) + (scale / DigitsPerGroup);
         int[] groups =
             [integerDigits % DigitsPerGroup, .. Enumerable.Repeat(DigitsPerGroup, fullGroups), scale % DigitsPerGroup];
-        var bytes = reader.ReadBytes(groups.Sum(digits => BytesOfDigits[digits])).ToArray();
+        var bytes = reader.ReadBytes(groups.Sum(digits => BytesByDigitCount[digits])).ToArray();
         var isNegative = (bytes[0] & SignBit) == 0;
         bytes[0] ^= SignBit;
         var magnitude = new ByteReader(isNegative ? Array.ConvertAll(bytes, value => (byte)~value) : bytes);
@@ -30,7 +30,7 @@ internal static class StoredValues
         foreach (var digits in groups.Where(digits => digits > 0))
         {
             text.Append(
-                magnitude.ReadBigEndian(BytesOfDigits[digits])
+                magnitude.ReadBigEndian(BytesByDigitCount[digits])
                     .ToString(CultureInfo.InvariantCulture)
                     .PadLeft(digits, '0'));
         }

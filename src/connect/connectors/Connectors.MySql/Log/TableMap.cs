@@ -36,7 +36,7 @@ internal sealed class TableMap
             columns[i] = ReadColumn(name, (WireType)types[i], details) with { IsOptional = isOptional };
         }
 
-        Stored = columns;
+        StoredColumns = columns;
         while (!reader.IsAtEnd)
         {
             _fields[reader.ReadByte()] = reader.ReadBytes(reader.ReadPackedInt());
@@ -93,7 +93,7 @@ internal sealed class TableMap
         Geometry = 255,
     }
 
-    public IReadOnlyList<StoredColumn> Stored { get; }
+    public IReadOnlyList<StoredColumn> StoredColumns { get; }
 
     public bool HasNames => _fields.ContainsKey((byte)Part.Names);
 
@@ -109,18 +109,18 @@ internal sealed class TableMap
     /// Builds the table's definition from the optional metadata; requires <see cref="HasNames"/>. Each metadata field
     /// has entries only for the columns to whose type it applies.
     /// </summary>
-    public async Task<TableDefinition> DefineAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
+    public async Task<TableDefinition> BuildDefinitionAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
     {
         var names = OpenPart(Part.Names);
         var shapes = OpenPart(Part.Shapes);
-        var signs = OpenPart(Part.Signs).Rest;
+        var signs = OpenPart(Part.Signs).Remaining;
         var enums = OpenPart(Part.EnumLabels);
         var labelSets = OpenPart(Part.SetLabels);
         var nextCollation = CreateCollationReader(Part.UsualCollation, Part.Collations);
         var nextLabelCollation = CreateCollationReader(Part.UsualLabelCollation, Part.LabelCollations);
         var columns = new List<Column>();
         var numericIndex = 0;
-        foreach (var stored in Stored)
+        foreach (var stored in StoredColumns)
         {
             var column = new Column(names.ReadString(names.ReadPackedInt()), stored.Kind, stored.IsOptional)
             {

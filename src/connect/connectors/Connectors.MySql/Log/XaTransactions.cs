@@ -113,7 +113,7 @@ internal sealed class XaTransactions(Server server, Session session)
     private sealed class Tracker(Dictionary<string, Prepared> prepared, int maxBytes)
     {
         private BinlogPosition _start;
-        private Prepared? _open;
+        private Prepared? _openTransaction;
         private string _xid = "";
         private long _freeBytes;
 
@@ -128,14 +128,14 @@ internal sealed class XaTransactions(Server server, Session session)
             if (logEvent.IsGtid)
             {
                 _start = logEvent.End with { Position = logEvent.Start };
-                _open = logEvent.HasMariaDbFlag(MariaDbGtidFlags.PreparedXa) ? BeginTransaction() : null;
+                _openTransaction = logEvent.HasMariaDbFlag(MariaDbGtidFlags.PreparedXa) ? BeginTransaction() : null;
                 return false;
             }
 
-            if (logEvent.Type == EventType.XaPrepare && _open is not null)
+            if (logEvent.Type == EventType.XaPrepare && _openTransaction is not null)
             {
-                prepared[_xid] = _open;
-                _open = null;
+                prepared[_xid] = _openTransaction;
+                _openTransaction = null;
                 // The first byte marks MySQL's XA COMMIT ... ONE PHASE.
                 committedXid = logEvent.Body.Span[0] == 1 ? _xid : null;
                 return false;
@@ -144,7 +144,7 @@ internal sealed class XaTransactions(Server server, Session session)
             switch (statement?.Kind)
             {
                 case StatementKind.BeginXa:
-                    _open = BeginTransaction();
+                    _openTransaction = BeginTransaction();
                     break;
                 case StatementKind.EndXa:
                     _xid = statement.Xid;
@@ -154,18 +154,18 @@ internal sealed class XaTransactions(Server server, Session session)
                     break;
             }
 
-            if (_open is not null)
+            if (_openTransaction is not null)
             {
-                _open.Bytes += logEvent.Body.Length;
-                if (_open.Bytes > _freeBytes)
+                _openTransaction.Bytes += logEvent.Body.Length;
+                if (_openTransaction.Bytes > _freeBytes)
                 {
-                    _open.Events = null;
+                    _openTransaction.Events = null;
                 }
 
-                _open.Events?.Add(logEvent);
+                _openTransaction.Events?.Add(logEvent);
             }
 
-            return _open is not null;
+            return _openTransaction is not null;
         }
 
         private Prepared BeginTransaction()

@@ -7,19 +7,19 @@ namespace Milena.Connectors.MySql;
 /// </summary>
 internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
 {
-    public ReadOnlyMemory<byte> Rest { get; private set; } = bytes;
+    public ReadOnlyMemory<byte> Remaining { get; private set; } = bytes;
 
-    public bool IsAtEnd => Rest.IsEmpty;
+    public bool IsAtEnd => Remaining.IsEmpty;
 
     public ReadOnlyMemory<byte> ReadBytes(long length)
     {
-        if (length < 0 || length > Rest.Length)
+        if (length < 0 || length > Remaining.Length)
         {
-            throw new InvalidDataException($"{length} bytes are announced, and {Rest.Length} are left.");
+            throw new InvalidDataException($"{length} bytes are announced, and {Remaining.Length} are left.");
         }
 
-        var taken = Rest[..(int)length];
-        Rest = Rest[(int)length..];
+        var taken = Remaining[..(int)length];
+        Remaining = Remaining[(int)length..];
         return taken;
     }
 
@@ -72,7 +72,7 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
     /// <summary>A string up to a zero byte, or up to the end.</summary>
     public string ReadNullTerminated()
     {
-        var end = Rest.Span.IndexOf((byte)0);
-        return end < 0 ? ReadString(Rest.Length) : ReadString(end + 1)[..^1];
+        var end = Remaining.Span.IndexOf((byte)0);
+        return end < 0 ? ReadString(Remaining.Length) : ReadString(end + 1)[..^1];
     }
 }

@@ -14,8 +14,8 @@ internal sealed class Encryption
     public Encryption(ConfigValues config)
     {
         var mode = config.GetString(MySqlConfig.SslMode).ToLowerInvariant();
-        IsWanted = mode is not ("disabled" or "disable");
-        IsRequired = IsWanted && mode != "preferred";
+        IsEnabled = mode is not ("disabled" or "disable");
+        IsRequired = IsEnabled && mode != "preferred";
         var toleratedErrors = mode switch
         {
             "verify_identity" or "verify-full" => SslPolicyErrors.None,
@@ -46,7 +46,7 @@ internal sealed class Encryption
         }
     }
 
-    public bool IsWanted { get; }
+    public bool IsEnabled { get; }
 
     public bool IsRequired { get; }
 

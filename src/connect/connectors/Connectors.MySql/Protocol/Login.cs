@@ -17,7 +17,7 @@ internal sealed class Login(string user, string password, Encryption encryption)
     /// CLIENT_LONG_PASSWORD, CLIENT_PROTOCOL_41, CLIENT_TRANSACTIONS, CLIENT_SECURE_CONNECTION and CLIENT_PLUGIN_AUTH. CLIENT_LOCAL_FILES is not set.
     /// </summary>
     private const int Capabilities = 0x1 | 0x200 | 0x2000 | 0x8000 | 0x80000;
-    private const int Tls = 0x800;
+    private const int TlsCapability = 0x800;
     private const byte Utf8Mb4 = 45;
     private const int NonceBytes = 20;
     private const byte ProtocolVersion = 10;
@@ -40,8 +40,8 @@ internal sealed class Login(string user, string password, Encryption encryption)
             throw new ConnectException($"The server has no TLS, which {MySqlConfig.SslMode} demands.");
         }
 
-        var usesTls = hasTls && encryption.IsWanted;
-        var capabilities = usesTls ? Capabilities | Tls : Capabilities;
+        var usesTls = hasTls && encryption.IsEnabled;
+        var capabilities = usesTls ? Capabilities | TlsCapability : Capabilities;
         var reserved = new byte[23];
         byte[] head =
             [.. BitConverter.GetBytes(capabilities), .. BitConverter.GetBytes(Packets.MaxBytes), Utf8Mb4, .. reserved];
@@ -68,7 +68,7 @@ internal sealed class Login(string user, string password, Encryption encryption)
         greeting.ReadNullTerminated(); // The server's version.
         greeting.ReadBytes(4); // The connection id.
         var nonceStart = greeting.ReadBytes(9)[..8];
-        var hasTls = (greeting.ReadLittleEndian(2) & Tls) != 0;
+        var hasTls = (greeting.ReadLittleEndian(2) & TlsCapability) != 0;
         greeting.ReadBytes(16); // Character set, status, more capabilities, nonce length and reserved bytes.
         var nonceEnd = greeting.ReadBytes(13)[..12];
         var plugin = greeting.ReadNullTerminated() == Sha2 ? Sha2 : Native;

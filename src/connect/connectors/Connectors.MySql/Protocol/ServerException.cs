@@ -8,7 +8,7 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
     public const int ColumnDenied = 1143;
     public const int UnknownTable = 1146;
     public const int LockTimeout = 1205;
-    public const int RightMissing = 1227;
+    public const int PrivilegeMissing = 1227;
     public const int AccessDenied = 1045;
 
     private const int TooManyConnections = 1040;
@@ -54,7 +54,7 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
         var reader = new ByteReader(packet[1..]);
         var code = (int)reader.ReadLittleEndian(2);
         // "#" and five letters are the SQL state.
-        if (reader.Rest.Span is [(byte)'#', ..])
+        if (reader.Remaining.Span is [(byte)'#', ..])
         {
             reader.ReadBytes(6);
         }

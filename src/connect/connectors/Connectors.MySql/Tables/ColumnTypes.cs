@@ -25,7 +25,7 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
 
     private readonly bool _hasPreciseUnsigned = settings.HasPreciseUnsigned;
 
-    public CapturedTable Capture(TableName name, TableDefinition table, Schema source)
+    public CapturedTable CreateCapturedTable(TableName name, TableDefinition table, Schema source)
     {
         var columns = table.Columns.Select(
             (column, i) => new CapturedColumn(

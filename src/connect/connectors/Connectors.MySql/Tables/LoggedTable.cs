@@ -17,14 +17,14 @@ internal sealed class LoggedTable(
 
     public CapturedTable Captured => captured;
 
-    public int Width => stored.Count;
+    public int ColumnCount => stored.Count;
 
     /// <summary>Reads a full row image: a null bitmap, followed by the non-null values.</summary>
     public async ValueTask<string?[]> ReadAsync(ByteReader reader, CancellationToken cancellation)
     {
-        var nulls = reader.ReadBytes((Width + 7) / 8);
-        var values = new string?[Width];
-        for (var i = 0; i < Width; i++)
+        var nulls = reader.ReadBytes((ColumnCount + 7) / 8);
+        var values = new string?[ColumnCount];
+        for (var i = 0; i < ColumnCount; i++)
         {
             var isNull = (nulls.Span[i / 8] & (1 << (i % 8))) != 0;
             if (isNull)
@@ -113,7 +113,7 @@ internal sealed class LoggedTable(
         if (label is null || (column.HasAmbiguousLabels && label.Contains('?', StringComparison.Ordinal)))
         {
             throw new MissedChangesException(
-                $"the server's catalog does not show label {index + 1} of {name}.{column.Name} for certain. {TableHistory.Advice}");
+                $"the server's catalog does not show label {index + 1} of {name}.{column.Name} for certain. {TableHistory.FullMetadataAdvice}");
         }
 
         return label;

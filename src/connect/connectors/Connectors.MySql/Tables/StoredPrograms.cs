@@ -24,7 +24,7 @@ internal sealed class StoredPrograms(Session session)
     /// A description of the first given table that the statement may change, or of an invoked program whose body the
     /// user cannot see. Null if there is neither.
     /// </returns>
-    public async Task<string?> FindReachedAsync(
+    public async Task<string?> DescribeAffectedTableAsync(
         Statement statement, IReadOnlyCollection<TableName> tables, CancellationToken cancellation)
     {
         if (tables.Where(statement.Touches).ToList() is [var direct, ..])

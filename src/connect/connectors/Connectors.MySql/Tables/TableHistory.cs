@@ -8,7 +8,7 @@ namespace Milena.Connectors.MySql;
 internal sealed class TableHistory(
     Server server, Session session, ServerState state, MySqlSettings settings, CharacterSets sets, ColumnTypes types)
 {
-    public const string Advice =
+    public const string FullMetadataAdvice =
         "With binlog_row_metadata=FULL on the server, the log itself describes the rows that are written from then on";
 
     private readonly TableCatalog _catalog = new(session, settings, state.IsMariaDb);
@@ -52,7 +52,7 @@ internal sealed class TableHistory(
     public async ValueTask<LoggedTable?> FindAsync(ByteReader map, BinlogPosition at, CancellationToken cancellation)
     {
         var name = TableMap.ReadName(map);
-        if (_lastTableMaps.TryGetValue(name, out var last) && map.Rest.Span.SequenceEqual(last.Map))
+        if (_lastTableMaps.TryGetValue(name, out var last) && map.Remaining.Span.SequenceEqual(last.Map))
         {
             return last.Table;
         }
@@ -62,7 +62,7 @@ internal sealed class TableHistory(
             return null;
         }
 
-        var bytes = map.Rest.ToArray();
+        var bytes = map.Remaining.ToArray();
         var logged = new TableMap(name, map);
         _names.Add(name);
         if (!_catalogDefinitions.TryGetValue(name, out var catalogEntry))
@@ -74,7 +74,7 @@ internal sealed class TableHistory(
         TableDefinition definition;
         if (logged.HasNames)
         {
-            var loggedDefinition = await logged.DefineAsync(sets, state.IsMariaDb, cancellation);
+            var loggedDefinition = await logged.BuildDefinitionAsync(sets, state.IsMariaDb, cancellation);
             definition = CompleteFromCatalog(loggedDefinition, logged, catalogEntry.Definition);
         }
         else
@@ -83,8 +83,8 @@ internal sealed class TableHistory(
                 name, logged, catalogEntry.Definition, at, catalogEntry.AsOf, cancellation);
         }
 
-        var captured = types.Capture(name, definition, settings.SourceSchema);
-        var table = new LoggedTable(name, captured, logged.Stored, definition.Columns, sets);
+        var captured = types.CreateCapturedTable(name, definition, settings.SourceSchema);
+        var table = new LoggedTable(name, captured, logged.StoredColumns, definition.Columns, sets);
         _lastTableMaps[name] = (bytes, table);
         return table;
     }
@@ -100,7 +100,7 @@ internal sealed class TableHistory(
         }
 
         var definition = await _catalog.DescribeAsync(name, cancellation) ?? new TableDefinition([], []);
-        return types.Capture(name, definition, settings.SourceSchema);
+        return types.CreateCapturedTable(name, definition, settings.SourceSchema);
     }
 
     private async Task RefreshAsync(List<TableName> tables, CancellationToken cancellation)
@@ -129,7 +129,7 @@ internal sealed class TableHistory(
     /// </summary>
     private TableDefinition CompleteFromCatalog(TableDefinition logged, TableMap map, TableDefinition? current)
     {
-        var columns = logged.Columns.Select((column, i) => CompleteColumn(column, map.Stored[i], current)).ToList();
+        var columns = logged.Columns.Select((column, i) => CompleteColumn(column, map.StoredColumns[i], current)).ToList();
 
         // The hidden columns of MariaDB's long unique keys, and of MySQL's indexes on expressions, come last.
         var hiddenPrefix = state.IsMariaDb ? "DB_ROW_HASH_" : "!hidden!";
@@ -186,9 +186,9 @@ internal sealed class TableHistory(
             throw CreateError("the table is gone, or the user may not read it");
         }
 
-        var extraColumns = map.Stored.Count - current.Columns.Count;
+        var extraColumns = map.StoredColumns.Count - current.Columns.Count;
         var hasExpectedWidth = extraColumns >= 0 && extraColumns <= current.MaxHiddenColumns;
-        if (!hasExpectedWidth || current.Columns.Where((column, i) => !column.CanBeStoredAs(map.Stored[i])).Any())
+        if (!hasExpectedWidth || current.Columns.Where((column, i) => !column.CanBeStoredAs(map.StoredColumns[i])).Any())
         {
             throw CreateError("they differ from those that the server shows to the user");
         }
@@ -196,7 +196,7 @@ internal sealed class TableHistory(
         return current;
 
         MissedChangesException CreateError(string reason) =>
-            new($"the columns of {name} at {at} cannot be known: {reason}. {Advice}");
+            new($"the columns of {name} at {at} cannot be known: {reason}. {FullMetadataAdvice}");
     }
 
     /// <summary>Reads ahead on another connection. No part of the log is scanned twice.</summary>

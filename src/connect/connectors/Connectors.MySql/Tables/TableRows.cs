@@ -6,7 +6,7 @@ namespace Milena.Connectors.MySql;
 internal static class TableRows
 {
     /// <summary>Starts a transaction that sees one state of all tables.</summary>
-    public const string Begin = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
+    public const string BeginSnapshotSql = "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY";
 
     public static async Task PrepareAsync(Session session, ServerState state, CancellationToken cancellation)
     {

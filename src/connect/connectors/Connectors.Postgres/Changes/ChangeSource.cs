@@ -15,8 +15,8 @@ internal sealed class ChangeSource(
 {
     private readonly TableCatalog _catalog = new(server, settings);
     private readonly Envelope _envelope = new(settings);
-    private readonly UnreadTables _unread = new(server, settings, context);
-    private readonly RemovedRowNotes _removed = new(context);
+    private readonly UnreadTables _unreadTables = new(server, settings, context);
+    private readonly RemovedRowNotes _removedRowNotes = new(context);
     private Position? _position = position;
     private LogicalReplicationConnection? _replication;
     private ChangeStream? _stream;
@@ -27,7 +27,7 @@ internal sealed class ChangeSource(
     private Position? _replayFrom;
 
     /// <summary>Whether the snapshot is followed by all changes since an earlier offset.</summary>
-    private bool _isRepeated;
+    private bool _isRepeatedSnapshot;
     private bool _hasSnapshot;
     private Position? _lastIdlePosition;
     private ulong _confirmedLsn;
@@ -44,9 +44,9 @@ internal sealed class ChangeSource(
     public bool IsConnected => _replication is not null;
 
     /// <summary>Whether changes are streamed. A preview never streams, because it must not leave a slot or publication on the server.</summary>
-    private bool HasChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
+    private bool StreamsChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
 
-    private bool IsBeginning => _position is null or { IsComplete: false };
+    private bool IsInitialSnapshotPending => _position is null or { IsComplete: false };
 
     /// <inheritdoc cref="ChangeStream.IsWithinChange"/>
     public bool IsWithinChange => _stream is { IsWithinChange: true };
@@ -61,13 +61,13 @@ internal sealed class ChangeSource(
             if (await PrepareSlotAsync(connection, cancellation))
             {
                 var snapshot = new Snapshot(server, settings, _catalog, _envelope, context, progress);
-                var publication = HasChanges ? settings.Publication : null;
-                var tables = await snapshot.ListAsync(connection, publication, _isRepeated, cancellation);
+                var publication = StreamsChanges ? settings.Publication : null;
+                var tables = await snapshot.ListAsync(connection, publication, _isRepeatedSnapshot, cancellation);
                 // Store the snapshot's position first: the slot now belongs to this snapshot, and an older offset would
                 // hide missed changes.
                 yield return SourceRecord.OfOffset(Partition, _position!.ToOffset());
                 await foreach (var record in snapshot.ReadAsync(
-                    connection, tables, HasChanges, _position!, cancellation))
+                    connection, tables, StreamsChanges, _position!, cancellation))
                 {
                     yield return record;
                 }
@@ -77,7 +77,7 @@ internal sealed class ChangeSource(
 
                 // The slot had no reader during the snapshot. If another connector has advanced it, the server would
                 // silently omit those changes. Fail, so that the next poll detects the gap.
-                if (HasChanges
+                if (StreamsChanges
                     && (await Slots.FindAsync(connection, settings.Slot, cancellation))?.Confirmed > _position!.Commit)
                 {
                     throw new RetriableException(
@@ -86,15 +86,15 @@ internal sealed class ChangeSource(
             }
         }
 
-        if (!HasChanges)
+        if (!StreamsChanges)
         {
             yield break;
         }
 
         _replication = await server.OpenReplicationAsync(cancellation);
-        _stream = new ChangeStream(server, settings, _catalog, _envelope, context, progress, _removed, _position!);
+        _stream = new ChangeStream(server, settings, _catalog, _envelope, context, progress, _removedRowNotes, _position!);
         using var watchCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var watchTask = _unread.WatchAsync(watchCancellation.Token);
+        var watchTask = _unreadTables.WatchAsync(watchCancellation.Token);
         try
         {
             await foreach (var record in _stream.ReadAsync(_replication, cancellation))
@@ -172,12 +172,12 @@ internal sealed class ChangeSource(
     private async Task<bool> PrepareSlotAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
         _replayFrom = null;
-        _isRepeated = false;
+        _isRepeatedSnapshot = false;
         var end = await Slots.FindEndOfLogAsync(connection, cancellation);
-        if (!HasChanges)
+        if (!StreamsChanges)
         {
-            await _unread.ReportAsync(connection, publication: null, cancellation);
-            if (IsBeginning)
+            await _unreadTables.ReportAsync(connection, publication: null, cancellation);
+            if (IsInitialSnapshotPending)
             {
                 _position = new Position(end, end, IsSnapshot: true, IsComplete: false);
                 await Snapshot.BeginAsync(connection, exported: null, cancellation);
@@ -188,7 +188,7 @@ internal sealed class ChangeSource(
         }
 
         await Slots.EnsurePublicationAsync(connection, settings, _catalog, cancellation);
-        await _unread.ReportAsync(connection, settings.Publication, cancellation);
+        await _unreadTables.ReportAsync(connection, settings.Publication, cancellation);
         var slot = await Slots.FindAsync(connection, settings.Slot, cancellation);
         if (slot is { IsActive: true })
         {
@@ -202,7 +202,7 @@ internal sealed class ChangeSource(
             await AdoptNewerStoredOffsetAsync(current, cancellation);
         }
 
-        var gapReason = IsBeginning ? null : FindGap(slot, _position!, end);
+        var gapReason = IsInitialSnapshotPending ? null : FindGap(slot, _position!, end);
         if (gapReason is not null && settings.Snapshot is not ("when_needed" or "always") && !settings.DropsSlot)
         {
             throw new ConnectException(
@@ -211,12 +211,12 @@ internal sealed class ChangeSource(
         }
 
         // Debezium's slot may be ahead of its offset. There is nothing to read in between, so skip to the slot.
-        if (gapReason is null && !IsBeginning)
+        if (gapReason is null && !IsInitialSnapshotPending)
         {
             _position = _position!.Advance(slot!.Confirmed) with { LeadsSlot = true };
         }
 
-        var startsOver = IsBeginning || gapReason is not null;
+        var startsOver = IsInitialSnapshotPending || gapReason is not null;
         var needsSnapshot = settings.Snapshot switch
         {
             "no_data" or "never" => false,
@@ -245,7 +245,7 @@ internal sealed class ChangeSource(
             // Replay the changes since the earlier position after the snapshot, so that rows deleted meanwhile are also
             // deleted in the topics.
             _replayFrom = startsOver ? null : _position;
-            _isRepeated = gapReason is null;
+            _isRepeatedSnapshot = gapReason is null;
             var start = _replayFrom?.Commit ?? slot.Confirmed;
             _position = new Position(start, start, IsSnapshot: needsSnapshot, IsComplete: !needsSnapshot);
             if (needsSnapshot)

@@ -129,7 +129,7 @@ internal sealed class ChangeStream(
                     {
                         if (change.LacksValuesOfNewKey)
                         {
-                            await largeValues.CompleteAsync(
+                            await largeValues.FillMissingValuesAsync(
                                 change.Relation, change.Table, change.After!, xid, cancellation);
                         }
 

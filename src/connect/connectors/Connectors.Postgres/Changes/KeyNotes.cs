@@ -3,7 +3,7 @@ namespace Milena.Connectors.Postgres;
 /// <summary>Reports in the connector's status the tables whose keys do not reliably identify a changed row.</summary>
 internal sealed class KeyNotes(IPluginContext context)
 {
-    private const string Subject = "keys";
+    private const string StatusKey = "keys";
 
     private string? _reported;
 
@@ -43,11 +43,11 @@ internal sealed class KeyNotes(IPluginContext context)
         _reported = note;
         if (lacksIdentity)
         {
-            context.ReportFailure(Subject, note);
+            context.ReportFailure(StatusKey, note);
         }
         else
         {
-            context.ReportStatus(Subject, note.Length == 0 ? null : note);
+            context.ReportStatus(StatusKey, note.Length == 0 ? null : note);
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
     /// <summary>
     /// Fills in the omitted entries of <paramref name="values"/>. Values that cannot be read stay unavailable, and are reported in the status.
     /// </summary>
-    public async Task CompleteAsync(
+    public async Task FillMissingValuesAsync(
         RelationMessage relation,
         CapturedTable table,
         string?[] values,

@@ -18,7 +18,7 @@ internal sealed class Snapshot(
     ISourceTaskContext context,
     SnapshotProgress progress)
 {
-    private const string Subject = "snapshot";
+    private const string StatusKey = "snapshot";
 
     /// <summary>Returns one string with the names, data files and columns of a table and of the partition that stores its rows.</summary>
     private const string DefinitionSql = $"""
@@ -52,7 +52,7 @@ internal sealed class Snapshot(
         while (await Visibility.ReadAsync(connection, cancellation) is { Oldest: var oldest } && oldest < nextTransactionId)
         {
             context.ReportStatus(
-                Subject,
+                StatusKey,
                 $"The snapshot begins when the transaction {(uint)oldest} has ended (backend_xid in pg_stat_activity).");
             await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
         }
@@ -69,7 +69,7 @@ internal sealed class Snapshot(
         NpgsqlConnection connection, string? publication, bool isRepeated, CancellationToken cancellation)
     {
         var listed = await StoredTable.ListAsync(connection, settings, publication, cancellation);
-        var tables = listed.FindAll(table => settings.HasRows(table.Schema, table.Name));
+        var tables = listed.FindAll(table => settings.IsInSnapshot(table.Schema, table.Name));
         if (isRepeated)
         {
             return [.. tables.Except(progress.Update(tables).Cast<StoredTable>())];
@@ -100,10 +100,10 @@ internal sealed class Snapshot(
                 IsSnapshot = true,
                 IsComplete = row.IsLast,
             };
-            yield return envelope.Change(row.Table, "r", key, null, after, source, rowPosition.ToOffset());
+            yield return envelope.CreateChange(row.Table, "r", key, null, after, source, rowPosition.ToOffset());
         }
 
-        context.ReportStatus(Subject, null);
+        context.ReportStatus(StatusKey, null);
     }
 
     private async IAsyncEnumerable<SnapshotRow> ReadTablesAsync(
@@ -129,7 +129,7 @@ internal sealed class Snapshot(
         (uint Oid, CapturedTable Table, List<Column> Columns)? described = null;
         foreach (var (index, table) in tables.Index())
         {
-            context.ReportStatus(Subject, $"Reads the rows of {table}, table {index + 1} of {tables.Count}.");
+            context.ReportStatus(StatusKey, $"Reads the rows of {table}, table {index + 1} of {tables.Count}.");
             var isLocked = await TryLockAsync(connection, table, cancellation);
             if (isLocked && await HasSameDefinitionAsync(connection, liveConnection, table, cancellation))
             {
@@ -176,7 +176,7 @@ internal sealed class Snapshot(
         {
             var isSame = (table.Oid, table.StorageOid) == (altered.Oid, altered.StorageOid);
             var isSuccessor = (table.Schema, table.Name, table.From) == (altered.Schema, altered.Name, altered.From);
-            if ((isSame || isSuccessor) && settings.HasRows(table.Schema, table.Name))
+            if ((isSame || isSuccessor) && settings.IsInSnapshot(table.Schema, table.Name))
             {
                 await RowQuery.LockAsync(connection, table, cancellation);
                 var (captured, columns) = await catalog.DescribeAsync(connection, table, cancellation);

@@ -7,7 +7,7 @@ namespace Milena.Connectors.Postgres;
 /// </summary>
 internal sealed class UnreadTables(Server server, CaptureSettings settings, IPluginContext context)
 {
-    private const string Subject = "tables";
+    private const string StatusKey = "tables";
 
     private readonly TableCatalog _catalog = new(server, settings);
     private readonly KeyNotes _keys = new(context);
@@ -93,11 +93,11 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
         _reported = (sentence, isFailure);
         if (isFailure)
         {
-            context.ReportFailure(Subject, sentence);
+            context.ReportFailure(StatusKey, sentence);
         }
         else
         {
-            context.ReportStatus(Subject, sentence);
+            context.ReportStatus(StatusKey, sentence);
         }
     }
 }

@@ -21,7 +21,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         Doc = "Variable scaled decimal",
     };
 
-    private readonly string _unavailable = settings.Unavailable;
+    private readonly string _unavailablePlaceholder = settings.UnavailablePlaceholder;
     private readonly bool _hasNumericIntervals = settings.HasNumericIntervals;
 
     /// <param name="modifier">The length or precision of the column; -1 for none.</param>
@@ -67,11 +67,11 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
             text => text.Replace("$", "", StringComparison.Ordinal).Replace(",", "", StringComparison.Ordinal)),
         "json" or "jsonb" => CreateStringType(Named(Schema.String, "io.debezium.data.Json")),
         "hstore" =>
-            new ColumnType(Named(Schema.String, "io.debezium.data.Json"), HstoreText.ToJson, "{}", _unavailable),
+            new ColumnType(Named(Schema.String, "io.debezium.data.Json"), HstoreText.ToJson, "{}", _unavailablePlaceholder),
         "xml" => CreateStringType(Named(Schema.String, "io.debezium.data.Xml")),
         "uuid" => CreateStringType(Named(Schema.String, "io.debezium.data.Uuid")),
         "ltree" => CreateStringType(Named(Schema.String, "io.debezium.data.Ltree")),
-        "bytea" => Binary(ReadBytes, Encoding.UTF8.GetBytes(_unavailable)),
+        "bytea" => Binary(ReadBytes, Encoding.UTF8.GetBytes(_unavailablePlaceholder)),
         "bit" when modifier == 1 => new ColumnType(Schema.Boolean, text => text == "1", false),
         "bit" or "varbit" => CreateBitsType(modifier),
         "point" => new ColumnType(Point, ReadPoint, PointOf(0, 0)),
@@ -95,7 +95,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         return new ColumnType(schema, ReadBits, Array.Empty<byte>());
     }
 
-    private ColumnType CreateStringType(Schema schema) => new(schema, text => text, "", _unavailable);
+    private ColumnType CreateStringType(Schema schema) => new(schema, text => text, "", _unavailablePlaceholder);
 
     /// <summary>
     /// Creates an array type, whose elements are always nullable. In a numeric array, the placeholder for an
@@ -106,12 +106,12 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         object?[]? unavailable = element.Schema.Type switch
         {
             _ when element.Unavailable is { } text => [text],
-            SchemaType.String => [_unavailable],
-            SchemaType.Int16 => [.. _unavailable.Select(letter => (object)(short)letter)],
-            SchemaType.Int32 when element.Missing is int => [.. _unavailable.Select(letter => (object)(int)letter)],
-            SchemaType.Int64 when element.Missing is long => [.. _unavailable.Select(letter => (object)(long)letter)],
-            SchemaType.Float32 => [.. _unavailable.Select(letter => (object)(float)letter)],
-            SchemaType.Float64 => [.. _unavailable.Select(letter => (object)(double)letter)],
+            SchemaType.String => [_unavailablePlaceholder],
+            SchemaType.Int16 => [.. _unavailablePlaceholder.Select(letter => (object)(short)letter)],
+            SchemaType.Int32 when element.Missing is int => [.. _unavailablePlaceholder.Select(letter => (object)(int)letter)],
+            SchemaType.Int64 when element.Missing is long => [.. _unavailablePlaceholder.Select(letter => (object)(long)letter)],
+            SchemaType.Float32 => [.. _unavailablePlaceholder.Select(letter => (object)(float)letter)],
+            SchemaType.Float64 => [.. _unavailablePlaceholder.Select(letter => (object)(double)letter)],
             _ => null,
         };
         return new ColumnType(
@@ -124,7 +124,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
     {
         if (modifier == NoModifier)
         {
-            if (Settings.Decimals != "precise")
+            if (Settings.DecimalMode != "precise")
             {
                 return Decimal(0, null, text => text);
             }

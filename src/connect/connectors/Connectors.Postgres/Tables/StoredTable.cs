@@ -128,7 +128,7 @@ internal sealed record StoredTable(
         NpgsqlConnection connection, CaptureSettings settings, string? publication, CancellationToken cancellation)
     {
         var schemasSql = connection.PostgreSqlVersion.Major >= 15 ? Schemas : NoSchemas;
-        var tablesSql = publication is null ? TableCatalog.AllTables : TableCatalog.PublishedTables;
+        var tablesSql = publication is null ? TableCatalog.AllTablesSql : TableCatalog.PublishedTablesSql;
         var query = Query
             .Replace("{0}", schemasSql, StringComparison.Ordinal)
             .Replace("{1}", tablesSql, StringComparison.Ordinal);
@@ -161,7 +161,7 @@ internal sealed record StoredTable(
             });
         }
 
-        return tables.FindAll(table => settings.HasTable(table.Schema, table.Name));
+        return tables.FindAll(table => settings.IsTableIncluded(table.Schema, table.Name));
 
         string? ReadText(int column) => reader.IsDBNull(column) ? null : reader.GetString(column);
     }

@@ -12,10 +12,10 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     /// Schema, name and row filter. The filter is read through JSON, so that it is null on older servers instead of an
     /// error.
     /// </summary>
-    public const string PublishedTables =
+    public const string PublishedTablesSql =
         "SELECT schemaname, tablename, to_jsonb(p) ->> 'rowfilter' FROM pg_catalog.pg_publication_tables p WHERE pubname = $1";
 
-    public const string AllTables = """
+    public const string AllTablesSql = """
         SELECT n.nspname, c.relname, NULL::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
         WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND n.nspname <> 'information_schema' AND n.nspname NOT LIKE 'pg\_%'
         """;
@@ -40,7 +40,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     /// <summary>
     /// The columns of a table. <c>attmissingval</c> is the value for rows from before the column was added.
     /// </summary>
-    private const string Columns = $"""
+    private const string ColumnsSql = $"""
         SELECT a.attname::text, a.atttypid, a.atttypmod, a.attnotnull, array_position(i.columns, a.attnum),
           pg_get_expr(d.adbin, d.adrelid), format_type(base.oid, -1), (a.attmissingval::text::text[])[1],
           a.attnum, a.attgenerated::text, {Signature}
@@ -71,7 +71,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     public async Task<IReadOnlyList<(string Schema, string Name)>> ListAsync(
         NpgsqlConnection connection, string? publication, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand(publication is null ? AllTables : PublishedTables, connection);
+        await using var command = new NpgsqlCommand(publication is null ? AllTablesSql : PublishedTablesSql, connection);
         if (publication is not null)
         {
             command.Parameters.Add(new NpgsqlParameter { Value = publication });
@@ -84,7 +84,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
             tables.Add((reader.GetString(0), reader.GetString(1)));
         }
 
-        return tables.FindAll(table => settings.HasTable(table.Schema, table.Name));
+        return tables.FindAll(table => settings.IsTableIncluded(table.Schema, table.Name));
     }
 
     /// <returns>The table and its published columns.</returns>
@@ -106,7 +106,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     /// <returns>Null for a table that the lists exclude.</returns>
     public async Task<CapturedTable?> DescribeAsync(RelationMessage relation, CancellationToken cancellation)
     {
-        if (!settings.HasTable(relation.Namespace, relation.RelationName))
+        if (!settings.IsTableIncluded(relation.Namespace, relation.RelationName))
         {
             return null;
         }
@@ -219,7 +219,7 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
     public static async Task<List<Column>> FindColumnsAsync(
         NpgsqlConnection connection, uint number, string schema, string table, CancellationToken cancellation)
     {
-        await using var command = new NpgsqlCommand(Columns, connection)
+        await using var command = new NpgsqlCommand(ColumnsSql, connection)
         {
             Parameters =
             {

@@ -18,7 +18,7 @@ internal static class ConfigCheck
         }
 
         if (config.GetString(kind.Compression) != "none"
-            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) is FormatConfig.Avro
+            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.ValuesFormat)) is FormatConfig.Avro
                 or FormatConfig.Parquet)
         {
             yield return new ConfigProblem(
@@ -32,7 +32,7 @@ internal static class ConfigCheck
             yield return iceberg;
         }
 
-        if (ConfigChecks.ErrorOf(() => FolderPartitioner.From(config)) is { } partitioner)
+        if (ConfigChecks.CatchErrorMessage(() => FolderPartitioner.From(config)) is { } partitioner)
         {
             yield return new ConfigProblem(PartitionConfig.Partitioner, partitioner);
         }
@@ -42,15 +42,15 @@ internal static class ConfigCheck
     public static IEnumerable<(string Subject, string? Sentence)> Describe(ConfigValues config, StoreKind kind)
     {
         yield return ("format",
-            IsGiven(config, FormatConfig.Values) ? null : $"JSON, because {FormatConfig.Values} is not set.");
+            IsExplicitlySet(config, FormatConfig.ValuesFormat) ? null : $"JSON, because {FormatConfig.ValuesFormat} is not set.");
         yield return ("objects", DescribeCompletion(config));
-        yield return ("settings", DescribeIgnored(config, SinkConfig.WithoutEffect.Concat(kind.WithoutEffect)));
+        yield return ("settings", DescribeIgnored(config, SinkConfig.IgnoredSettings.Concat(kind.WithoutEffect)));
     }
 
     /// <returns>Null if none of these settings is given.</returns>
     public static string? DescribeIgnored(ConfigValues config, IEnumerable<string> withoutEffect)
     {
-        var ignored = withoutEffect.Where(name => IsGiven(config, name)).Order(StringComparer.Ordinal).ToList();
+        var ignored = withoutEffect.Where(name => IsExplicitlySet(config, name)).Order(StringComparer.Ordinal).ToList();
         return ignored.Count == 0 ? null : $"These settings have no effect here: {string.Join(", ", ignored)}.";
     }
 
@@ -66,5 +66,5 @@ internal static class ConfigCheck
             + $"With {SinkConfig.RotateSchedule}, objects appear by the clock too.";
     }
 
-    public static bool IsGiven(ConfigValues config, string name) => config.Settings.GetValueOrDefault(name) is not null;
+    public static bool IsExplicitlySet(ConfigValues config, string name) => config.Settings.GetValueOrDefault(name) is not null;
 }

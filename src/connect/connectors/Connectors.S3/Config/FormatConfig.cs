@@ -3,11 +3,11 @@ namespace Milena.Connectors.S3;
 /// <summary>Settings for the format of the objects.</summary>
 internal static class FormatConfig
 {
-    public const string Values = "format.class";
+    public const string ValuesFormat = "format.class";
     public const string StoresKeys = "store.kafka.keys";
     public const string KeysFormat = "keys.format.class";
     public const string StoresHeaders = "store.kafka.headers";
-    public const string Headers = "headers.format.class";
+    public const string HeadersFormat = "headers.format.class";
     public const string Decimals = "json.decimal.format";
     public const string BytesExtension = "format.bytearray.extension";
     public const string BytesSeparator = "format.bytearray.separator";
@@ -25,7 +25,7 @@ internal static class FormatConfig
 
     public static IEnumerable<ConfigKey> Keys(StoreKind kind) =>
     [
-        new(Values, ConfigType.Class, "The format of objects.")
+        new(ValuesFormat, ConfigType.Class, "The format of objects.")
         {
             Default = $"{kind.Package}.format.json.{Json}", Importance = ConfigImportance.High, Group = Group,
             FindProblem = SinkConfig.OneOf(Json, Avro, Parquet, Bytes)
@@ -43,7 +43,7 @@ internal static class FormatConfig
         {
             Default = "false", Importance = ConfigImportance.Low, Group = Group
         },
-        new(Headers, ConfigType.Class, "The format of headers.")
+        new(HeadersFormat, ConfigType.Class, "The format of headers.")
         {
             Default = $"{kind.Package}.format.avro.{Avro}", Importance = ConfigImportance.Low, Group = Group,
             FindProblem = SinkConfig.OneOf(Json, Avro, Parquet)

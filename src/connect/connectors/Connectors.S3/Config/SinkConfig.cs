@@ -24,7 +24,7 @@ internal static class SinkConfig
     public const string TombstoneFolder = "tombstone.encoded.partition";
 
     /// <summary>Settings of all of Confluent's sinks that have no effect here. The status lists them.</summary>
-    public static readonly IReadOnlyList<string> WithoutEffect =
+    public static readonly IReadOnlyList<string> IgnoredSettings =
     [
         "allow.optional.map.keys", "enable.conditional.writes", "enhanced.avro.schema.support", "max.files.scan.limit",
         "max.write.duration.ms",

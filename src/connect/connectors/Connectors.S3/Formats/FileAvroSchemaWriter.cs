@@ -41,7 +41,7 @@ internal sealed partial class FileAvroSchemaWriter(bool hasMetaData) : AvroSchem
         var isSmallInteger = schema.Type is SchemaType.Int8 or SchemaType.Int16;
         if (schema.Name is null && !isNested && !isSmallInteger)
         {
-            json.WriteStringValue(PrimitiveOf(schema.Type));
+            json.WriteStringValue(GetPrimitiveTypeName(schema.Type));
             return;
         }
 

@@ -21,7 +21,7 @@ internal sealed record ObjectPart(
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public static IReadOnlyList<ObjectPart> From(ConfigValues config, StoreKind kind)
     {
-        var valueFormat = CreateFormat(config, kind, FormatConfig.Values);
+        var valueFormat = CreateFormat(config, kind, FormatConfig.ValuesFormat);
         List<ObjectPart> parts = [new("", valueFormat, IsValue: true, GetValue)];
         if (config.GetBoolean(FormatConfig.StoresKeys))
         {
@@ -32,7 +32,7 @@ internal sealed record ObjectPart(
 
         if (config.GetBoolean(FormatConfig.StoresHeaders))
         {
-            var format = CreateFormat(config, kind, FormatConfig.Headers);
+            var format = CreateFormat(config, kind, FormatConfig.HeadersFormat);
             Func<SinkRecord, SchemaAndValue> view = format is AvroFormat ? GetHeaders : WrapHeadersInStruct;
             parts.Add(new ObjectPart(".headers", format, IsValue: false, view));
         }

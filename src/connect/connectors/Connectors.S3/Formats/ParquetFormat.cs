@@ -45,25 +45,25 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
         protected override bool KeepsDigits => table is not null;
 
         public override int? MaxDigits(Schema? schema) =>
-            schema is not null && ParquetRow.IsText(schema) ? null : ParquetRow.DecimalDigits;
+            schema is not null && ParquetRow.IsDecimalWrittenAsString(schema) ? null : ParquetRow.DecimalDigits;
 
         protected override void Check(Schema schema)
         {
             _ = new ParquetRow(schema);
-            table?.Plan(schema, isGuessed: false);
+            table?.ReserveColumns(schema, isGuessed: false);
         }
 
         protected override void CheckGuess(Schema guessed)
         {
-            _ = new ParquetRow(SchemaGuess.Complete(guessed));
-            if (table?.Planned.Fit(guessed) is { } known)
+            _ = new ParquetRow(SchemaGuess.ResolveUnknownTypes(guessed));
+            if (table?.PlannedSchema.AdaptInferredSchema(guessed) is { } known)
             {
-                table.Plan(known, isGuessed: true);
+                table.ReserveColumns(known, isGuessed: true);
             }
-            else if (table?.Planned.LastId == 0)
+            else if (table?.PlannedSchema.LastColumnId == 0)
             {
                 // The table has no columns yet, and all values so far are null. Validate the fields now, because they become the first columns unless a later record has a value.
-                _ = TableSchema.Empty.With(SchemaGuess.Complete(guessed));
+                _ = TableSchema.Empty.MergeWith(SchemaGuess.ResolveUnknownTypes(guessed));
             }
         }
 
@@ -75,12 +75,12 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
                 return base.Complete(guessed);
             }
 
-            if (table.Planned.LastId == 0)
+            if (table.PlannedSchema.LastColumnId == 0)
             {
-                table.Plan(base.Complete(guessed), isGuessed: false);
+                table.ReserveColumns(base.Complete(guessed), isGuessed: false);
             }
 
-            return table.Planned.Fit(guessed) ?? table.Planned.ToSchema();
+            return table.PlannedSchema.AdaptInferredSchema(guessed) ?? table.PlannedSchema.ToSchema();
         }
 
         protected override async Task WriteAsync(
@@ -102,7 +102,7 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
             var footer = new ParquetFooter(writer);
             if (table is not null)
             {
-                footer.SetFieldIds([.. table.Stored.GetFieldIds(schema)]);
+                footer.SetFieldIds([.. table.CommittedSchema.GetFieldIds(schema)]);
             }
 
             var rowsInGroup = 0;

@@ -56,7 +56,7 @@ internal sealed class ParquetRow
     /// Whether a decimal is written as a string, because its scale leaves no digit before the point. Sources give such
     /// a scale to columns without limits.
     /// </summary>
-    public static bool IsText(Schema schema)
+    public static bool IsDecimalWrittenAsString(Schema schema)
     {
         var scale = LogicalTypes.ScaleOf(schema);
         return scale > DecimalDigits
@@ -157,7 +157,7 @@ internal sealed class ParquetRow
             new ParquetColumn<DateOnly>(new DataField(name, typeof(DateOnly), isOptional), value => (DateOnly)value),
         (LogicalTypes.Time, SchemaType.Int32) => CreateTimeColumn(name, isOptional),
         (LogicalTypes.Timestamp, SchemaType.Int64) => CreateTimestampColumn(name, isOptional),
-        (LogicalTypes.Decimal, SchemaType.Bytes) when IsText(schema) => new ParquetColumn<ReadOnlyMemory<char>>(
+        (LogicalTypes.Decimal, SchemaType.Bytes) when IsDecimalWrittenAsString(schema) => new ParquetColumn<ReadOnlyMemory<char>>(
             new DataField(name, typeof(string), isOptional),
             value => ((BigDecimal)value).ToString().TrimEnd('0').TrimEnd('.').AsMemory()),
         (LogicalTypes.Decimal, SchemaType.Bytes) => CreateDecimalColumn(name, LogicalTypes.ScaleOf(schema), isOptional),

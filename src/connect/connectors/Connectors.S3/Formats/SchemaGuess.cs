@@ -71,24 +71,24 @@ internal static class SchemaGuess
 
     public static bool IsUnknown(Schema schema) => ReferenceEquals(schema, UnknownSchema);
 
-    public static bool IsLarge(Schema? schema) => ReferenceEquals(schema, LargeIntegerSchema);
+    public static bool IsLargeInteger(Schema? schema) => ReferenceEquals(schema, LargeIntegerSchema);
 
     /// <summary>Assigns the type string to every field whose values have all been null.</summary>
-    public static Schema Complete(Schema schema) => schema switch
+    public static Schema ResolveUnknownTypes(Schema schema) => schema switch
     {
         _ when ReferenceEquals(schema, UnknownSchema) => StringSchema,
-        { Type: SchemaType.Array } => schema with { ValueSchema = Complete(schema.ValueSchema!) },
+        { Type: SchemaType.Array } => schema with { ValueSchema = ResolveUnknownTypes(schema.ValueSchema!) },
         { Type: SchemaType.Struct } =>
-            schema with { Fields = [.. schema.Fields.Select(field => field with { Schema = Complete(field.Schema) })] },
+            schema with { Fields = [.. schema.Fields.Select(field => field with { Schema = ResolveUnknownTypes(field.Schema) })] },
         _ => schema,
     };
 
     /// <summary>Converts a value that <see cref="RowCodec"/> has read so that it conforms to the schema.</summary>
-    public static object? Fit(Schema schema, object? value) => (schema.Type, value) switch
+    public static object? ConvertToSchema(Schema schema, object? value) => (schema.Type, value) switch
     {
         (_, null) => null,
         (SchemaType.Struct, KeyValuePair<object, object?>[] map) => FitFields(schema, map),
-        (SchemaType.Array, object?[] list) => Array.ConvertAll(list, item => Fit(schema.ValueSchema!, item)),
+        (SchemaType.Array, object?[] list) => Array.ConvertAll(list, item => ConvertToSchema(schema.ValueSchema!, item)),
         (SchemaType.Int64, sbyte or short or int) => Convert.ToInt64(value, CultureInfo.InvariantCulture),
         (SchemaType.Float64, not double) => Convert.ToDouble(value, CultureInfo.InvariantCulture),
         // An empty object in a field that never had members becomes null.
@@ -108,7 +108,7 @@ internal static class SchemaGuess
         var inferred = value switch
         {
             long when isLargeInteger => LargeIntegerSchema,
-            sbyte or short or int or long => wasDouble || IsLarge(known) ? known! : IntegerSchema,
+            sbyte or short or int or long => wasDouble || IsLargeInteger(known) ? known! : IntegerSchema,
             float or double => DoubleSchema,
             bool => BooleanSchema,
             string => StringSchema,
@@ -120,7 +120,7 @@ internal static class SchemaGuess
             _ => throw new DataException($"{place} is {value.GetType().Name}, for which there is no type."),
         };
         var widensInteger = ReferenceEquals(known, IntegerSchema)
-            && (ReferenceEquals(inferred, DoubleSchema) || IsLarge(inferred));
+            && (ReferenceEquals(inferred, DoubleSchema) || IsLargeInteger(inferred));
         if (known is null || widensInteger)
         {
             return inferred;
@@ -203,7 +203,7 @@ internal static class SchemaGuess
             var index = schema.IndexOf((string)key);
             if (index >= 0)
             {
-                values[index] = Fit(schema.Fields[index].Schema, item);
+                values[index] = ConvertToSchema(schema.Fields[index].Schema, item);
             }
         }
 

@@ -94,17 +94,17 @@ internal abstract class TableContent : ObjectContent
     protected abstract void Check(Schema schema);
 
     /// <inheritdoc cref="Check"/>
-    protected virtual void CheckGuess(Schema guessed) => Check(SchemaGuess.Complete(guessed));
+    protected virtual void CheckGuess(Schema guessed) => Check(SchemaGuess.ResolveUnknownTypes(guessed));
 
     /// <summary>The schema with which values of a guessed schema are written.</summary>
-    protected virtual Schema Complete(Schema guessed) => SchemaGuess.Complete(guessed);
+    protected virtual Schema Complete(Schema guessed) => SchemaGuess.ResolveUnknownTypes(guessed);
 
     protected abstract Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation);
 
     private object? ReadStagedValue(Schema schema, BinaryReader reader)
     {
         var value = RowCodec.Read(reader);
-        return _declaredSchema is null ? SchemaGuess.Fit(schema, value) : value;
+        return _declaredSchema is null ? SchemaGuess.ConvertToSchema(schema, value) : value;
     }
 
     /// <param name="Values">In the form of <see cref="RowCodec"/>.</param>

@@ -26,16 +26,16 @@ internal static class IcebergConfig
         new(KeptVersions, ConfigType.Int, "How many commits of a table keep their metadata. A query must be planned before so many others follow.")
         {
             Default = "1000", Importance = ConfigImportance.Low, Group = Group, IsVisible = IsEnabled,
-            FindProblem = ConfigChecks.AtLeast(TableVersion.Snapshots),
+            FindProblem = ConfigChecks.AtLeast(TableVersion.MaxSnapshots),
         },
     ];
 
     public static ConfigProblem? FindProblem(ConfigValues config)
     {
         if (IsEnabled(config)
-            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.Values)) != FormatConfig.Parquet)
+            && SinkConfig.GetSimpleClassName(config.GetString(FormatConfig.ValuesFormat)) != FormatConfig.Parquet)
         {
-            return new ConfigProblem(Enabled, $"Iceberg tables need {FormatConfig.Values}={FormatConfig.Parquet}.");
+            return new ConfigProblem(Enabled, $"Iceberg tables need {FormatConfig.ValuesFormat}={FormatConfig.Parquet}.");
         }
 
         return null;

@@ -12,10 +12,10 @@ internal sealed class IcebergTable(TableFolder folder)
     /// The number of small manifests that are merged into one. Otherwise each commit would add a manifest for readers
     /// to open.
     /// </summary>
-    public const int MergedManifests = 32;
+    public const int ManifestMergeThreshold = 32;
 
     /// <summary>A manifest that lists at least this many files is not merged again.</summary>
-    private const int FullManifest = 5000;
+    private const int FullManifestFileCount = 5000;
 
     private const int BackoffStepMs = 20;
     private const int MaxBackoffMs = 1000;
@@ -25,20 +25,20 @@ internal sealed class IcebergTable(TableFolder folder)
     public string Location => folder.Location;
 
     /// <summary>The columns that the table had when it was last loaded.</summary>
-    public TableSchema Stored => _version!.Schema;
+    public TableSchema CommittedSchema => _version!.Schema;
 
     /// <summary>The stored columns, and those that open objects will add.</summary>
-    public TableSchema Planned { get; private set; } = TableSchema.Empty;
+    public TableSchema PlannedSchema { get; private set; } = TableSchema.Empty;
 
     /// <summary>
     /// Reserves the columns of an open object. A record that conflicts with them is then rejected individually, instead
     /// of failing its whole object later.
     /// </summary>
     /// <exception cref="DataException">The table cannot take the schema.</exception>
-    public void Plan(Schema schema, bool isGuessed)
+    public void ReserveColumns(Schema schema, bool isGuessed)
     {
-        int? lastStoredId = isGuessed ? Stored.LastId : null;
-        Planned = Planned.With(schema, lastStoredId);
+        int? lastStoredId = isGuessed ? CommittedSchema.LastColumnId : null;
+        PlannedSchema = PlannedSchema.MergeWith(schema, lastStoredId);
     }
 
     public async Task<TableVersion> LoadAsync(CancellationToken cancellation)
@@ -49,13 +49,13 @@ internal sealed class IcebergTable(TableFolder folder)
         {
             try
             {
-                Planned = _version.Schema.With(Planned.ToSchema(), _version.Schema.LastId);
+                PlannedSchema = _version.Schema.MergeWith(PlannedSchema.ToSchema(), _version.Schema.LastColumnId);
             }
             catch (DataException)
             {
                 // Another task has given a new column another type. The open objects with that column fail when they
                 // are completed.
-                Planned = _version.Schema;
+                PlannedSchema = _version.Schema;
             }
         }
 
@@ -69,7 +69,7 @@ internal sealed class IcebergTable(TableFolder folder)
     /// <exception cref="ConnectException">Another task has added a column that the files contradict.</exception>
     public Task AddColumnsAsync(IReadOnlyList<Schema> files, CancellationToken cancellation)
     {
-        if (WidenSchema(Stored, files) == Stored)
+        if (WidenSchema(CommittedSchema, files) == CommittedSchema)
         {
             return Task.CompletedTask;
         }
@@ -153,7 +153,7 @@ internal sealed class IcebergTable(TableFolder folder)
 
         if (created is { } number)
         {
-            await folder.CleanAsync(number, cancellation);
+            await folder.DeleteExpiredVersionAsync(number, cancellation);
         }
     }
 
@@ -172,8 +172,8 @@ internal sealed class IcebergTable(TableFolder folder)
 
         if (change.Files.Count > 0)
         {
-            var small = manifests.FindAll(manifest => manifest.Files < FullManifest);
-            var merged = small.Count >= MergedManifests ? small : [];
+            var small = manifests.FindAll(manifest => manifest.Files < FullManifestFileCount);
+            var merged = small.Count >= ManifestMergeThreshold ? small : [];
             var contents = await Task.WhenAll(merged.Select(manifest => folder.ReadAsync(manifest.Path, cancellation)));
             var existing = contents.SelectMany(Manifests.ReadEntries).ToList();
             var added = change.Files.Select(
@@ -203,7 +203,7 @@ internal sealed class IcebergTable(TableFolder folder)
     {
         try
         {
-            return files.Aggregate(schema, (table, file) => table.With(file));
+            return files.Aggregate(schema, (table, file) => table.MergeWith(file));
         }
         catch (DataException e)
         {

@@ -21,7 +21,7 @@ internal sealed class PartitionFeed(IcebergTables tables)
             var version = await table.LoadAsync(cancellation);
             progress = new Progress(version.FindMark(_partition));
             _progressByTopic[record.Topic] = progress;
-            if (table.Stored.FindProblem() is { } problem)
+            if (table.CommittedSchema.FindProblem() is { } problem)
             {
                 tables.Context.ReportStatus(
                     $"table {record.Topic}",

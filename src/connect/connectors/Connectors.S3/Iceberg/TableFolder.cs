@@ -15,7 +15,7 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
 {
     public string Location => GetAddress(folder);
 
-    private string Hint => $"{folder}/metadata/version-hint.text";
+    private string VersionHintName => $"{folder}/metadata/version-hint.text";
 
     public string GetAddress(string name) => $"{bucket.Address}/{name}";
 
@@ -25,7 +25,7 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
     {
         while (true)
         {
-            var hint = await bucket.FindAsync(Hint, cancellation);
+            var hint = await bucket.FindAsync(VersionHintName, cancellation);
             var hinted = hint is null ? 0 : ParseVersionHint(hint);
             var newest = await LoadHintedVersionAsync(hinted, known, cancellation);
             while (await FindVersionAsync(newest.Number + 1, cancellation) is { } next)
@@ -34,7 +34,7 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
             }
 
             if (newest.Number == hinted
-                || await bucket.TryReplaceAsync(Hint, Encoding.ASCII.GetBytes($"{newest.Number}"), hint, cancellation))
+                || await bucket.TryReplaceAsync(VersionHintName, Encoding.ASCII.GetBytes($"{newest.Number}"), hint, cancellation))
             {
                 return newest;
             }
@@ -67,7 +67,7 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
     /// Deletes the version that falls out of retention with this commit, its manifest list, and the manifests that its
     /// successor replaced by merging.
     /// </summary>
-    public async Task CleanAsync(long committed, CancellationToken cancellation)
+    public async Task DeleteExpiredVersionAsync(long committed, CancellationToken cancellation)
     {
         if (committed <= kept || await FindVersionAsync(committed - kept, cancellation) is not { } old)
         {
@@ -126,7 +126,7 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
     {
         if (!long.TryParse(hint.Bytes, CultureInfo.InvariantCulture, out var number) || number <= 0)
         {
-            throw new ConnectException($"{GetAddress(Hint)} has no number of a version.");
+            throw new ConnectException($"{GetAddress(VersionHintName)} has no number of a version.");
         }
 
         return number;

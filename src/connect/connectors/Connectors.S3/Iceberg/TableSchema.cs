@@ -33,7 +33,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
 
     public static TableSchema Empty { get; } = new([], 0);
 
-    public int LastId => lastId;
+    public int LastColumnId => lastId;
 
     public JsonNode Fields => _root["fields"]!.DeepClone();
 
@@ -65,7 +65,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     /// <exception cref="DataException">
     /// A column has another type, or a new column would make the table unreadable.
     /// </exception>
-    public TableSchema With(Schema file, int? settled = null)
+    public TableSchema MergeWith(Schema file, int? settled = null)
     {
         var root = _root.DeepClone().AsObject();
         var highestId = lastId;
@@ -141,7 +141,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
                     owner[key] = fileType;
                     break;
                 case ("long", "int") or ("double", "float"):
-                case ("double", "long") when settled is not null && !SchemaGuess.IsLarge(schema):
+                case ("double", "long") when settled is not null && !SchemaGuess.IsLargeInteger(schema):
                     break;
                 case var _ when tableType != fileType:
                     throw new DataException(
@@ -168,9 +168,9 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     /// column is a double. A field whose type is still unknown is omitted, so that a later value can determine it.
     /// </summary>
     /// <returns>Null if no field is left.</returns>
-    public Schema? Fit(Schema guessed) => Fit(guessed, _root);
+    public Schema? AdaptInferredSchema(Schema guessed) => AdaptInferredSchema(guessed, _root);
 
-    private static Schema? Fit(Schema guessed, JsonNode? type)
+    private static Schema? AdaptInferredSchema(Schema guessed, JsonNode? type)
     {
         switch (guessed.Type)
         {
@@ -178,10 +178,10 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
                 return FitStruct(guessed, type);
             case SchemaType.Array:
                 var elementType = GetTypeName(type) == "list" ? type!["element"] : null;
-                var item = Fit(guessed.ValueSchema!, elementType);
+                var item = AdaptInferredSchema(guessed.ValueSchema!, elementType);
                 return item is null ? null : Schema.OfArray(item).Optional();
             case SchemaType.Int64 when guessed.Name is null
-                && !SchemaGuess.IsLarge(guessed)
+                && !SchemaGuess.IsLargeInteger(guessed)
                 && GetTypeName(type) == "double":
                 return Schema.Float64.Optional();
         }
@@ -201,7 +201,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         var fitted = new List<Field>();
         foreach (var field in guessed.Fields)
         {
-            if (Fit(field.Schema, columnTypes.GetValueOrDefault(field.Name)) is { } schema)
+            if (AdaptInferredSchema(field.Schema, columnTypes.GetValueOrDefault(field.Name)) is { } schema)
             {
                 fitted.Add(new Field(field.Name, schema));
             }
@@ -228,7 +228,7 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         (_, SchemaType.Array) => "list",
         (_, SchemaType.Map) => "map",
         (_, SchemaType.Int8 or SchemaType.Int16) => "int",
-        (LogicalTypes.Decimal, SchemaType.Bytes) when ParquetRow.IsText(schema) => "string",
+        (LogicalTypes.Decimal, SchemaType.Bytes) when ParquetRow.IsDecimalWrittenAsString(schema) => "string",
         (LogicalTypes.Decimal, SchemaType.Bytes) => string.Create(
             CultureInfo.InvariantCulture,
             $"{DecimalPrefix}{ParquetRow.DecimalDigits}, {LogicalTypes.ScaleOf(schema)})"),

@@ -25,7 +25,7 @@ internal sealed record TableChange(
 internal sealed class TableVersion
 {
     /// <summary>The number of snapshots that a version lists for time travel queries.</summary>
-    public const int Snapshots = 100;
+    public const int MaxSnapshots = 100;
 
     /// <summary>The property that stores the version number. Other writers copy it unchanged, so a mismatch with the file name reveals them.</summary>
     private const string NumberKey = "milena.version";
@@ -152,7 +152,7 @@ internal sealed class TableVersion
         var snapshots = json["snapshots"]!.AsArray();
         var schemas = json["schemas"]!.AsArray();
         snapshots.Add(added);
-        snapshots.RemoveRange(0, Math.Max(0, snapshots.Count - Snapshots));
+        snapshots.RemoveRange(0, Math.Max(0, snapshots.Count - MaxSnapshots));
         if (schema != Schema)
         {
             schemas.Add(schema.ToJson(GetSchemaId(schema)));
@@ -170,7 +170,7 @@ internal sealed class TableVersion
 
         json["last-sequence-number"] = number;
         json["last-updated-ms"] = nowMs;
-        json["last-column-id"] = schema.LastId;
+        json["last-column-id"] = schema.LastColumnId;
         json["current-schema-id"] = GetSchemaId(schema);
         json["current-snapshot-id"] = snapshot;
         json["refs"] = new JsonObject { ["main"] = new JsonObject { ["snapshot-id"] = snapshot, ["type"] = "branch" } };

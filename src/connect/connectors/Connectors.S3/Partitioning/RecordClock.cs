@@ -28,7 +28,7 @@ internal sealed class RecordClock(TimeSource source, string field)
     public static RecordClock From(ConfigValues config)
     {
         var source = TimeSource.Record;
-        if (ConfigCheck.IsGiven(config, PartitionConfig.Extractor) || PartitionConfig.IsByTime(config))
+        if (ConfigCheck.IsExplicitlySet(config, PartitionConfig.Extractor) || PartitionConfig.IsByTime(config))
         {
             var extractor = SinkConfig.GetSimpleClassName(config.GetString(PartitionConfig.Extractor));
             source = Enum.Parse<TimeSource>(extractor.Replace("TimestampExtractor", "", StringComparison.Ordinal));

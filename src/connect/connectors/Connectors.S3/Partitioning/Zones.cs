@@ -34,7 +34,7 @@ internal static class Zones
     /// <summary>
     /// Returns the end of the current period. Periods are counted from midnight, and the last period of a day is cut off at midnight.
     /// </summary>
-    public static DateTimeOffset NextPeriod(this TimeZoneInfo zone, DateTimeOffset now, TimeSpan period)
+    public static DateTimeOffset GetPeriodEnd(this TimeZoneInfo zone, DateTimeOffset now, TimeSpan period)
     {
         var midnight = GetStartOfDay(zone, TimeZoneInfo.ConvertTime(now, zone).Date);
         var elapsedPeriods = Math.Floor((now - midnight) / period);

@@ -26,7 +26,7 @@ public abstract class BucketSourceConnector : SourceConnector
 
     public override ConfigDefinition Config { get; }
 
-    public override IEnumerable<string> OtherKeys => [.. SourceConfig.WithoutEffect, .. _kind.WithoutEffect];
+    public override IEnumerable<string> OtherKeys => [.. SourceConfig.IgnoredSettings, .. _kind.WithoutEffect];
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(
         ConfigValues config, CancellationToken cancellation) =>
@@ -36,7 +36,7 @@ public abstract class BucketSourceConnector : SourceConnector
     {
         _settings = config.Settings;
         context.ReportStatus(
-            "settings", ConfigCheck.DescribeIgnored(config, SourceConfig.WithoutEffect.Concat(_kind.WithoutEffect)));
+            "settings", ConfigCheck.DescribeIgnored(config, SourceConfig.IgnoredSettings.Concat(_kind.WithoutEffect)));
         return Task.CompletedTask;
     }
 

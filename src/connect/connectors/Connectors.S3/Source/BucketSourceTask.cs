@@ -71,7 +71,7 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
                 var delay = _isIdle ? _config.GetMs(kind.PollInterval) : TimeSpan.Zero;
                 await Task.Delay(delay, cancellation);
                 _isIdle = false;
-                _pendingObjects = new Queue<SinkObject>(await _plan.NextAsync(cancellation));
+                _pendingObjects = new Queue<SinkObject>(await _plan.ListUnreadObjectsAsync(cancellation));
                 _isIdle = _pendingObjects.Count == 0;
             }
 

@@ -12,7 +12,7 @@ internal sealed record StoredRecord(SchemaAndValue Key, SchemaAndValue Value, IR
 internal sealed class ObjectCopy(SinkObject original) : IDisposable
 {
     /// <summary>Larger objects go into a temporary file.</summary>
-    private const long MaxInMemory = 8 << 20;
+    private const long MaxInMemoryBytes = 8 << 20;
 
     private readonly Dictionary<SinkObjectPart, Stream> _contents = [];
 
@@ -84,7 +84,7 @@ internal sealed class ObjectCopy(SinkObject original) : IDisposable
 
     private static Stream CreateBuffer(long size)
     {
-        if (size > MaxInMemory)
+        if (size > MaxInMemoryBytes)
         {
             return new FileStream(StagingArea.CreateFile(), FileAccess.ReadWrite, StagingArea.BlockBytes);
         }

@@ -21,9 +21,9 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     public Dictionary<string, ReadPosition> Positions { get; } = [];
 
     /// <returns>The objects that have unread records, ordered by offset.</returns>
-    public async Task<IReadOnlyList<SinkObject>> NextAsync(CancellationToken cancellation)
+    public async Task<IReadOnlyList<SinkObject>> ListUnreadObjectsAsync(CancellationToken cancellation)
     {
-        var unread = (await ListOwnObjectsAsync(cancellation)).Where(IsUnread);
+        var unread = (await ListAssignedObjectsAsync(cancellation)).Where(IsUnread);
         var newest = unread.GroupBy(GetPartition)
             .ToDictionary(objects => objects.Key, objects => objects.Last().Offset);
         var next = new List<SinkObject>();
@@ -32,7 +32,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         {
             // A listing is not atomic: it may show an object and miss an earlier one. So list again, and read only as
             // far as the first listing went.
-            var secondListing = await ListOwnObjectsAsync(cancellation);
+            var secondListing = await ListAssignedObjectsAsync(cancellation);
             foreach (var partition in secondListing.GroupBy(GetPartition))
             {
                 var maxOffset = newest.GetValueOrDefault(partition.Key, -1);
@@ -87,13 +87,13 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     private bool IsUnread(SinkObject stored) => Positions[stored.Series].HasUnreadRecordsIn(stored);
 
     /// <summary>All folders of a partition are assigned to the same task, so that the task can read their objects in order.</summary>
-    private bool IsOwn(SinkObject stored)
+    private bool IsAssignedToThisTask(SinkObject stored)
     {
         long topicHash = Crc32.HashToUInt32(Encoding.UTF8.GetBytes(stored.Topic));
         return (topicHash + stored.Partition) % _share.TaskCount == _share.TaskIndex;
     }
 
-    private async Task<List<SinkObject>> ListOwnObjectsAsync(CancellationToken cancellation)
+    private async Task<List<SinkObject>> ListAssignedObjectsAsync(CancellationToken cancellation)
     {
         var listing = new List<ListedObject>();
         foreach (var prefix in _names.Prefixes)
@@ -113,7 +113,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         }
 
         context.ReportStatus("objects", status);
-        objects.RemoveAll(stored => !IsOwn(stored));
+        objects.RemoveAll(stored => !IsAssignedToThisTask(stored));
         foreach (var stored in objects.Where(candidate => !Positions.ContainsKey(candidate.Series)))
         {
             Positions[stored.Series] = ReadPosition.FromOffset(

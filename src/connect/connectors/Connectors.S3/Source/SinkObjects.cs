@@ -34,7 +34,7 @@ internal sealed record SinkObjectPart(ListedObject Listed, string Format, bool I
 /// <summary>Finds the sink's objects in a listing, by the names that <see cref="ObjectNames"/> gives them.</summary>
 internal sealed class SinkObjects
 {
-    private readonly Dictionary<string, (string Format, bool IsGzip)> _endings = new()
+    private readonly Dictionary<string, (string Format, bool IsGzip)> _formatsByExtension = new()
     {
         [".json"] = (FormatConfig.Json, false),
         [".json.gz"] = (FormatConfig.Json, true),
@@ -43,21 +43,21 @@ internal sealed class SinkObjects
 
     private readonly IReadOnlyList<string> _topics;
     private readonly Regex _namePattern;
-    private readonly string _tombstones;
+    private readonly string _tombstoneFolder;
 
     public SinkObjects(ConfigValues config)
     {
         foreach (var (_, extension) in ParquetFormat.Codecs.Values)
         {
-            _endings[$"{extension}.parquet"] = (FormatConfig.Parquet, false);
+            _formatsByExtension[$"{extension}.parquet"] = (FormatConfig.Parquet, false);
         }
 
         var bytesExtension = config.GetString(FormatConfig.BytesExtension);
-        if (!_endings.ContainsKey(bytesExtension)
-            || SinkConfig.GetSimpleClassName(config.Find(FormatConfig.Values) ?? "") == FormatConfig.Bytes)
+        if (!_formatsByExtension.ContainsKey(bytesExtension)
+            || SinkConfig.GetSimpleClassName(config.Find(FormatConfig.ValuesFormat) ?? "") == FormatConfig.Bytes)
         {
-            _endings[bytesExtension] = (FormatConfig.Bytes, IsGzip: false);
-            _endings[$"{bytesExtension}.gz"] = (FormatConfig.Bytes, IsGzip: true);
+            _formatsByExtension[bytesExtension] = (FormatConfig.Bytes, IsGzip: false);
+            _formatsByExtension[$"{bytesExtension}.gz"] = (FormatConfig.Bytes, IsGzip: true);
         }
 
         var root = config.GetString(SinkConfig.TopicsDir).Trim();
@@ -69,7 +69,7 @@ internal sealed class SinkObjects
 
         _topics = config.GetList(SourceConfig.Topics);
         Prefixes = _topics.Count > 0 ? [.. _topics.Distinct().Select(topic => root + topic + delimiter)] : [root];
-        _tombstones = delimiter + config.GetString(SinkConfig.TombstoneFolder) + delimiter;
+        _tombstoneFolder = delimiter + config.GetString(SinkConfig.TombstoneFolder) + delimiter;
         var directoryDelimiter = Regex.Escape(delimiter);
         var fileDelimiter = Regex.Escape(config.GetString(SinkConfig.FileDelimiter));
 
@@ -79,7 +79,7 @@ internal sealed class SinkObjects
         var folder = $@"((?<topic>[A-Za-z0-9._-]+){directoryDelimiter}.*{directoryDelimiter}\k<topic>|(?<topic>[A-Za-z0-9._-]+?){directoryDelimiter}.*)";
         _namePattern = new Regex(
             $"^(?<series>{Regex.Escape(root)}{folder}{fileDelimiter}(?<partition>[0-9]{{1,9}}){fileDelimiter})"
-                + $@"0*(?<offset>[0-9]{{1,18}})(?<part>\.keys|\.headers)?(?<ending>{string.Join('|', _endings.Keys.Select(Regex.Escape))})$",
+                + $@"0*(?<offset>[0-9]{{1,18}})(?<part>\.keys|\.headers)?(?<ending>{string.Join('|', _formatsByExtension.Keys.Select(Regex.Escape))})$",
             RegexOptions.ExplicitCapture);
     }
 
@@ -108,7 +108,7 @@ internal sealed class SinkObjects
             var stored = found.GetValueOrDefault((series, offset))
                 ?? new SinkObject(
                     name["topic"].Value, partition, series, offset, Values: null, Keys: null, Headers: null);
-            var (format, isGzip) = _endings[name["ending"].Value];
+            var (format, isGzip) = _formatsByExtension[name["ending"].Value];
             var part = new SinkObjectPart(listed, format, isGzip);
             found[(series, offset)] = name["part"].Value switch
             {
@@ -134,5 +134,5 @@ internal sealed class SinkObjects
     /// </summary>
     private bool HasRecords(SinkObject stored) =>
         stored.Values is not null
-        || (stored.Keys is not null && stored.Series.Contains(_tombstones, StringComparison.Ordinal));
+        || (stored.Keys is not null && stored.Series.Contains(_tombstoneFolder, StringComparison.Ordinal));
 }

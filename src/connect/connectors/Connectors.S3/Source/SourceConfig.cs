@@ -15,10 +15,10 @@ internal static class SourceConfig
     /// Settings of Confluent's sources that are ignored, because the object names provide all the information that is
     /// needed.
     /// </summary>
-    public static readonly IReadOnlyList<string> WithoutEffect =
+    public static readonly IReadOnlyList<string> IgnoredSettings =
     [
         PartitionConfig.Partitioner, PartitionConfig.Fields, PartitionConfig.PathFormat, FormatConfig.KeysFormat,
-        FormatConfig.Headers,
+        FormatConfig.HeadersFormat,
         "behavior.on.error", "filename.regex", "folders", "schema.cache.size",
     ];
 
@@ -61,7 +61,7 @@ internal static class SourceConfig
         {
             Importance = ConfigImportance.Low, Group = Group
         },
-        new(FormatConfig.Values, ConfigType.Class, "The end of its name tells an object's format. With ByteArrayFormat, its extension comes first.")
+        new(FormatConfig.ValuesFormat, ConfigType.Class, "The end of its name tells an object's format. With ByteArrayFormat, its extension comes first.")
         {
             Importance = ConfigImportance.Low, Group = Group,
             FindProblem = SinkConfig.OneOf(

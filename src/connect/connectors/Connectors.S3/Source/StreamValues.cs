@@ -32,7 +32,7 @@ internal static class StreamValues
         while (container.ReadBlock() is { } storedBlock)
         {
             var (count, packed) = storedBlock;
-            var block = container.Unpack(packed);
+            var block = container.Decompress(packed);
             for (var i = 0; i < count; i++)
             {
                 var value = reader.Read(block.Span, out var length);

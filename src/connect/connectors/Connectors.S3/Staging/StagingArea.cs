@@ -16,17 +16,17 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
     private long _fileEnd;
 
     /// <summary>The bytes of full blocks in memory.</summary>
-    public long InMemory { get; private set; }
+    public long BytesInMemory { get; private set; }
 
     /// <summary>The bytes of full blocks in the file.</summary>
-    public long InFile => _fileEnd - ((long)_freePositions.Count * BlockBytes);
+    public long BytesInFile => _fileEnd - ((long)_freePositions.Count * BlockBytes);
 
     /// <summary>Takes ownership of a full block that was rented from the shared array pool.</summary>
     public StagedBlock StoreBlock(byte[] block)
     {
-        if (InMemory + BlockBytes <= memoryLimit)
+        if (BytesInMemory + BlockBytes <= memoryLimit)
         {
-            InMemory += BlockBytes;
+            BytesInMemory += BlockBytes;
             return new StagedBlock(block, 0);
         }
 
@@ -50,7 +50,7 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
             return;
         }
 
-        InMemory -= BlockBytes;
+        BytesInMemory -= BlockBytes;
         ArrayPool<byte>.Shared.Return(block.Bytes);
     }
 

@@ -14,7 +14,7 @@ internal sealed partial class ObjectStore(ConfigValues config, StoreKind kind, I
     public Bucket Bucket { get; } = kind.Open(config);
 
     /// <summary>Names the bucket and its store, capitalized for the start of a message.</summary>
-    public string Where => Capitalize(Bucket.Where);
+    public string DisplayName => Capitalize(Bucket.Where);
 
     public static string Capitalize(string text) => $"{char.ToUpperInvariant(text[0])}{text[1..]}";
 
@@ -22,7 +22,7 @@ internal sealed partial class ObjectStore(ConfigValues config, StoreKind kind, I
 
     /// <summary>Aborts the incomplete multipart uploads that a crash left for an object, if the store can list them.</summary>
     /// <exception cref="StoreException">The store is unavailable or overloaded.</exception>
-    public async Task RemovePartsAsync(string key, CancellationToken cancellation)
+    public async Task AbortIncompleteUploadsAsync(string key, CancellationToken cancellation)
     {
         if (_cannotList)
         {

@@ -29,7 +29,7 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
         {
             Bucket = config.GetString(StoreConfig.Bucket),
             Prefix = "",
-            Region = ConfigCheck.IsGiven(config, StoreConfig.Region) ? FindNonEmpty(config, StoreConfig.Region) : null,
+            Region = ConfigCheck.IsExplicitlySet(config, StoreConfig.Region) ? FindNonEmpty(config, StoreConfig.Region) : null,
             PathStyle = config.GetBoolean(StoreConfig.PathStyle),
             Accelerates = config.GetBoolean(StoreConfig.Accelerates),
             KeyId = FindNonEmpty(config, StoreConfig.KeyId),
@@ -56,7 +56,7 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
 
     protected override IEnumerable<ConfigProblem> FindProblems(ConfigValues config)
     {
-        if (config.GetBoolean(StoreConfig.Accelerates) && ConfigCheck.IsGiven(config, StoreConfig.PathStyle)
+        if (config.GetBoolean(StoreConfig.Accelerates) && ConfigCheck.IsExplicitlySet(config, StoreConfig.PathStyle)
             && config.GetBoolean(StoreConfig.PathStyle))
         {
             yield return new ConfigProblem(

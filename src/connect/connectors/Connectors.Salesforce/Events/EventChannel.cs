@@ -14,7 +14,7 @@ internal sealed class EventChannel(
     SalesforceClient client, string channel, JsonElement start, Func<JsonElement> startAgain)
 {
     /// <summary>Longer than the 110 s after which Salesforce answers a poll that has no events.</summary>
-    private static readonly TimeSpan MaxPoll = TimeSpan.FromSeconds(130);
+    private static readonly TimeSpan LongPollTimeout = TimeSpan.FromSeconds(130);
 
     private JsonElement _replayId = start;
     private string? _clientId;
@@ -41,7 +41,7 @@ internal sealed class EventChannel(
 
             var response = await SendAsync(
                 new() { ["channel"] = "/meta/connect", ["clientId"] = _clientId, ["connectionType"] = "long-polling" },
-                MaxPoll,
+                LongPollTimeout,
                 cancellation);
             if (FindReply(response, "/meta/connect") is { } reply && !IsSuccessful(reply))
             {
@@ -197,7 +197,7 @@ internal sealed class EventChannel(
         {
             using var response = await client.SendAsync(
                 HttpMethod.Post,
-                $"/cometd/{await client.VersionAsync(cancellation)}",
+                $"/cometd/{await client.GetApiVersionAsync(cancellation)}",
                 new[] { message },
                 cancellation,
                 timeout);

@@ -16,7 +16,7 @@ public abstract class EventSourceConnector : SourceConnector
         new(
         [
             .. SalesforceKeys.FindProblems(config),
-            .. ConfigChecks.ProblemsOf(EventKeys.Channel, () => FindChannel(config)),
+            .. ConfigChecks.CatchProblems(EventKeys.Channel, () => FindChannel(config)),
         ]);
 
     public sealed override Task StartAsync(

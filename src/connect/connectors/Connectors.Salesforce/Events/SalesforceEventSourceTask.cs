@@ -22,7 +22,7 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
     private EventChannel _channel = null!;
     private EventRecords _records = null!;
     private IReadOnlyDictionary<string, object?> _offset = null!;
-    private Task<IReadOnlyList<ChannelEvent>>? _reading;
+    private Task<IReadOnlyList<ChannelEvent>>? _pendingRead;
     private bool _isFailing;
 
     public override async Task StartAsync(
@@ -46,15 +46,15 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        _reading ??= _channel.ReadAsync(_stopping.Token);
-        if (await Task.WhenAny(_reading, Task.Delay(MaxWait, cancellation)) != _reading)
+        _pendingRead ??= _channel.ReadAsync(_stopping.Token);
+        if (await Task.WhenAny(_pendingRead, Task.Delay(MaxWait, cancellation)) != _pendingRead)
         {
             cancellation.ThrowIfCancellationRequested();
             return [];
         }
 
-        var reading = _reading;
-        _reading = null;
+        var reading = _pendingRead;
+        _pendingRead = null;
         try
         {
             var records = new List<SourceRecord>();
@@ -83,9 +83,9 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
     public override async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        if (_reading is not null)
+        if (_pendingRead is not null)
         {
-            await ((Task)_reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)_pendingRead).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         _client?.Dispose();

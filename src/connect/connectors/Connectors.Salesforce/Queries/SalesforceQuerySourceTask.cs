@@ -21,7 +21,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
     private DateTimeOffset? _readUntil;
     private DateTimeOffset _queryUpperBound;
     private string? _nextPage;
-    private long _dueAt;
+    private long _nextQueryAtMs;
     private bool _isFailing;
 
     public static IReadOnlyDictionary<string, object?> CreateSourcePartition(ConfigValues config) =>
@@ -44,7 +44,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var waitMs = _dueAt - Environment.TickCount64;
+        var waitMs = _nextQueryAtMs - Environment.TickCount64;
         if (waitMs > 0)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(waitMs, MaxWaitMs)), cancellation);
@@ -119,7 +119,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
             if (_nextPage is null)
             {
                 _readUntil = _queryUpperBound;
-                _dueAt = Environment.TickCount64 + _config.GetLong(QueryKeys.PollIntervalMs);
+                _nextQueryAtMs = Environment.TickCount64 + _config.GetLong(QueryKeys.PollIntervalMs);
             }
 
             return records;

@@ -15,7 +15,7 @@ internal sealed class SalesforceClient : IDisposable
     private readonly Login _login;
     private readonly HttpClient _http;
     private readonly TimeSpan _timeout;
-    private readonly string _wantedVersion;
+    private readonly string _configuredVersion;
     private Uri? _instance;
     private string? _token;
     private string? _version;
@@ -25,7 +25,7 @@ internal sealed class SalesforceClient : IDisposable
     {
         _login = Login.From(config);
         _timeout = config.GetMs(SalesforceKeys.Timeout);
-        _wantedVersion = config.GetString(SalesforceKeys.Version);
+        _configuredVersion = config.GetString(SalesforceKeys.Version);
         var proxy = config.Find(SalesforceKeys.Proxy) is { Length: > 0 } address
             ? new WebProxy($"http://{address}")
             : null;
@@ -48,11 +48,11 @@ internal sealed class SalesforceClient : IDisposable
 
     /// <summary>The version of the API, such as <c>65.0</c>.</summary>
     /// <exception cref="RetriableException">Salesforce is unavailable.</exception>
-    public async ValueTask<string> VersionAsync(CancellationToken cancellation)
+    public async ValueTask<string> GetApiVersionAsync(CancellationToken cancellation)
     {
-        if (_wantedVersion != "latest")
+        if (_configuredVersion != "latest")
         {
-            return _wantedVersion;
+            return _configuredVersion;
         }
 
         if (_version is null)
@@ -70,7 +70,7 @@ internal sealed class SalesforceClient : IDisposable
     /// <inheritdoc cref="SendAsync"/>
     public async Task<JsonDocument> CallAsync(
         HttpMethod method, string path, object? body, CancellationToken cancellation) =>
-        await SendAsync(method, $"/services/data/v{await VersionAsync(cancellation)}/{path}", body, cancellation);
+        await SendAsync(method, $"/services/data/v{await GetApiVersionAsync(cancellation)}/{path}", body, cancellation);
 
     /// <param name="path">The path from the server's root.</param>
     /// <param name="timeout">Null to use the configured timeout.</param>

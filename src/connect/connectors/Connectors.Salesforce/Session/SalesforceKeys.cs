@@ -114,7 +114,7 @@ internal static class SalesforceKeys
 
     /// <summary>Finds problems that involve several settings.</summary>
     public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config) =>
-        ConfigChecks.ProblemsOf(Grant, () => Login.From(config));
+        ConfigChecks.CatchProblems(Grant, () => Login.From(config));
 
     private static string? FindAddressProblem(object value)
     {

@@ -14,7 +14,7 @@ public sealed class SalesforceSObjectSinkConnector : SinkConnector
         ConfigValues config, CancellationToken cancellation) => new(
     [
         .. SalesforceKeys.FindProblems(config),
-        .. ConfigChecks.ProblemsOf(SObjectSinkSettings.ExternalIdKey, () => SObjectSinkSettings.From(config)),
+        .. ConfigChecks.CatchProblems(SObjectSinkSettings.ExternalIdKey, () => SObjectSinkSettings.From(config)),
     ]);
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)

@@ -17,7 +17,7 @@ internal sealed class ChangeSource(
     Position? position) : IChangeSource
 {
     /// <summary>The maximum number of uncaptured tables that the status lists by name.</summary>
-    private const int MaxNamed = 10;
+    private const int MaxListedTables = 10;
 
     private readonly Envelope _envelope = new(settings);
     private Position? _position = position;
@@ -30,15 +30,15 @@ internal sealed class ChangeSource(
 
     public bool IsWithinChange => _stream is { IsWithinChange: true };
 
-    private MissedChanges Missed => new(settings, context, forget: ForgetPosition);
+    private MissedChanges MissedChangesHandler => new(settings, context, forget: ForgetPosition);
 
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
-        Missed.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), findReason: null, cancellation);
+        MissedChangesHandler.WatchAsync(ReadSnapshotAndChangesAsync(cancellation), findReason: null, cancellation);
 
     /// <summary>Returns the offset at which the stream is idle, or null if it is busy or that offset was already returned.</summary>
     public IReadOnlyDictionary<string, object?>? FindRest()
     {
-        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
+        if (_stream?.IdlePosition is not { } idlePosition || ReferenceEquals(idlePosition, _lastIdlePosition))
         {
             return null;
         }
@@ -116,7 +116,7 @@ internal sealed class ChangeSource(
                 }
                 else
                 {
-                    Missed.Report("the change tables do not continue at the offset");
+                    MissedChangesHandler.Report("the change tables do not continue at the offset");
                 }
             }
 
@@ -177,8 +177,8 @@ internal sealed class ChangeSource(
             return null;
         }
 
-        var names = string.Join(", ", tables.Take(MaxNamed));
-        var ending = tables.Count > MaxNamed ? $" and {tables.Count - MaxNamed} more." : ".";
+        var names = string.Join(", ", tables.Take(MaxListedTables));
+        var ending = tables.Count > MaxListedTables ? $" and {tables.Count - MaxListedTables} more." : ".";
         return $"These tables are not read, because sys.sp_cdc_enable_table was not run for them: {names}{ending}";
     }
 }

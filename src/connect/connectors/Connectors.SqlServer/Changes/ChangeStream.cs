@@ -24,7 +24,7 @@ internal sealed class ChangeStream(
     public Position Position { get; private set; } = from;
 
     /// <summary>The position after the last round, or null during a round. Safe to read from any thread.</summary>
-    public Position? Rest => _idlePosition;
+    public Position? IdlePosition => _idlePosition;
 
     /// <inheritdoc cref="IChangeSource.IsWithinChange"/>
     public bool IsWithinChange { get; private set; }

@@ -24,7 +24,7 @@ internal sealed class ChangeTableReader(
     private const int TimeColumn = 4;
 
     private readonly Queue<string?[]> _rows = [];
-    private ChangePosition _fetched = ChangePosition.StartOf(first);
+    private ChangePosition _lastFetchedPosition = ChangePosition.StartOf(first);
     private bool _isAtEnd;
 
     /// <summary>Whether the next change needs another page. An update needs two rows.</summary>
@@ -36,17 +36,17 @@ internal sealed class ChangeTableReader(
         var count = 0;
         (string, object)[] parameters =
         [
-            ("@lsn", _fetched.Commit),
-            ("@command", _fetched.Command),
-            ("@sequence", _fetched.Sequence),
-            ("@operation", _fetched.Operation),
+            ("@lsn", _lastFetchedPosition.Commit),
+            ("@command", _lastFetchedPosition.Command),
+            ("@sequence", _lastFetchedPosition.Sequence),
+            ("@operation", _lastFetchedPosition.Operation),
             ("@last", last),
             ("@rows", limit),
         ];
         await foreach (var row in session.ReadAsync(BuildPageQuery(), parameters, cancellation))
         {
             _rows.Enqueue(row);
-            _fetched = ParsePosition(row);
+            _lastFetchedPosition = ParsePosition(row);
             count++;
         }
 

@@ -10,7 +10,7 @@ namespace Milena.Connectors.SqlServer;
 internal sealed class Snapshot(
     ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, ISourceTaskContext context)
 {
-    private const string Subject = "snapshot";
+    private const string StatusKey = "snapshot";
 
     /// <param name="next">The position at which streaming starts afterwards.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
@@ -23,21 +23,21 @@ internal sealed class Snapshot(
             var after = row.Table.RowOf(row.Values);
             var source = new Origin(row.Mark, Envelope.NowUs, next.Commit).ToSource(envelope, settings, row.Table);
             var offset = row.IsLast ? next.ToOffset() : snapshotOffset;
-            yield return envelope.Change(row.Table, "r", key, null, after, source, offset);
+            yield return envelope.CreateChange(row.Table, "r", key, null, after, source, offset);
         }
 
-        context.ReportStatus(Subject, null);
+        context.ReportStatus(StatusKey, null);
     }
 
     private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(
         Captures captures, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var newest = captures.Instances.Where(instance => settings.HasRows(instance.Table.Schema, instance.Table.Name))
+        var newest = captures.Instances.Where(instance => settings.IsInSnapshot(instance.Table.Schema, instance.Table.Name))
             .GroupBy(instance => instance.Table.Id, (_, ofTable) => ofTable.Last()).ToList();
         foreach (var (index, instance) in newest.Index())
         {
             var table = instance.Table;
-            context.ReportStatus(Subject, $"Reads the rows of {table}, table {index + 1} of {newest.Count}.");
+            context.ReportStatus(StatusKey, $"Reads the rows of {table}, table {index + 1} of {newest.Count}.");
             var shape = await catalog.DescribeAsync(instance, isSnapshot: true, cancellation);
             await SetIsolationLevelAsync(settings.Isolation, cancellation);
             await foreach (var values in session.ReadAsync(shape.BuildSelectQuery(table), [], cancellation))

@@ -104,7 +104,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
         var instances = new List<CaptureInstance>();
         var uncaptured = new List<SourceTable>();
         var rows = await QueryAsync(TablesSql, [], cancellation);
-        foreach (var row in rows.Where(row => settings.HasTable(row[1]!, row[2]!)))
+        foreach (var row in rows.Where(row => settings.IsTableIncluded(row[1]!, row[2]!)))
         {
             var table = new SourceTable(Id: ParseInt(row[0]), Schema: row[1]!, Name: row[2]!);
             if (row[3] is not { } changeTableId)
@@ -150,7 +150,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
                 $"The columns of cdc.{instance.ChangeTable} are not in the catalog. It may just have been dropped.");
         }
 
-        var columns = rows.Where(row => keys.Contains(row[0]!) || settings.HasColumn(table.Schema, table.Name, row[0]!))
+        var columns = rows.Where(row => keys.Contains(row[0]!) || settings.IsColumnIncluded(table.Schema, table.Name, row[0]!))
             .Select(ParseColumn)
             .ToList();
         if (keys.Find(key => !columns.Exists(column => column.Name == key)) is { } missing)

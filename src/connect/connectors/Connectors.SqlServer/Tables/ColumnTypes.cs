@@ -16,7 +16,7 @@ internal sealed record ServerType(string Name, int Precision, int Scale)
 /// </summary>
 internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTypes(settings)
 {
-    private readonly string _unavailable = settings.Unavailable;
+    private readonly string _unavailable = settings.UnavailablePlaceholder;
 
     /// <summary>
     /// The expression that reads a column. The server converts CLR types, because the driver would need their

@@ -19,7 +19,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private const int MaxDatagramLength = 65_535;
 
     /// <summary>A large receive buffer, because devices all send at once during an incident.</summary>
-    private const int DatagramBuffer = 8 << 20;
+    private const int UdpReceiveBufferBytes = 8 << 20;
 
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
@@ -59,7 +59,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
             }
             else
             {
-                _socket.TrySetOption(SocketOptionLevel.Socket, SocketOptionName.ReceiveBuffer, DatagramBuffer);
+                _socket.TrySetOption(SocketOptionLevel.Socket, SocketOptionName.ReceiveBuffer, UdpReceiveBufferBytes);
             }
         }
         catch (SocketException e)
@@ -74,7 +74,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     }
 
     /// <exception cref="SocketException">The listener has ended.</exception>
-    public Task CheckAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
+    public Task ThrowIfFailedAsync() => _failure is { } failure ? Task.FromException(failure) : Task.CompletedTask;
 
     /// <summary>
     /// Reports the datagrams that the system has dropped since the last call. Only Linux counts them for a socket.

@@ -12,20 +12,20 @@ internal sealed partial record CefEvent(
     int? Version, string Vendor, string Product, string ProductVersion, string ClassId, string Name, string Severity,
     IReadOnlyDictionary<object, object?> Extension)
 {
-    public const string Begin = "CEF:";
+    public const string Prefix = "CEF:";
     private const int HeaderFields = 7;
 
     /// <returns>Null if the text is not a CEF event.</returns>
     public static CefEvent? TryParse(string text)
     {
-        if (!text.StartsWith(Begin, StringComparison.Ordinal))
+        if (!text.StartsWith(Prefix, StringComparison.Ordinal))
         {
             return null;
         }
 
         var fields = new List<string>(HeaderFields);
         var field = new StringBuilder();
-        var position = Begin.Length;
+        var position = Prefix.Length;
         for (; position < text.Length && fields.Count < HeaderFields; position++)
         {
             if (text[position] == '\\' && position + 1 < text.Length && text[position + 1] is '\\' or '|')
