@@ -22,10 +22,10 @@ internal sealed class ClientSettings
     private static readonly ClientOptions Defaults =
         new() { ClientId = "milena-cli", CallTimeout = TimeSpan.FromSeconds(30), AllowTopicCreation = false };
 
-    private static readonly KnownKeys Known = new(
+    private static readonly KnownKeys KnownSettingKeys = new(
     [
         .. ClientKeys.All, "connect.url", "ksql.url", .. LoginOptions.Keys,
-        .. ClientKeys.Under("schema.registry.", [.. ClientKeys.Security, .. ClientKeys.Registry, "request.timeout.ms"]),
+        .. ClientKeys.WithPrefix("schema.registry.", [.. ClientKeys.Security, .. ClientKeys.Registry, "request.timeout.ms"]),
     ]);
 
     private readonly IReadOnlyDictionary<string, string> _settings;
@@ -36,9 +36,9 @@ internal sealed class ClientSettings
         _settings = settings;
         try
         {
-            if (AsksForLogin && Protocol is "SASL_SSL" or "SASL_PLAINTEXT")
+            if (NeedsSavedLogin && Protocol is "SASL_SSL" or "SASL_PLAINTEXT")
             {
-                Security = SecurityWith(hasTls: Protocol == "SASL_SSL", RequireLoginAsync);
+                Security = CreateOAuthSecurity(hasTls: Protocol == "SASL_SSL", RequireLoginAsync);
             }
             else
             {
@@ -58,7 +58,7 @@ internal sealed class ClientSettings
     /// Whether the settings require an OAuth token but name no token endpoint, so that it must come from
     /// <c>milena login</c>.
     /// </summary>
-    public bool AsksForLogin
+    public bool NeedsSavedLogin
     {
         get
         {
@@ -210,7 +210,7 @@ internal sealed class ClientSettings
                 "--config takes a file with the settings of a client. For KEY=VALUE, use --set.");
         }
 
-        return new(UserFiles.ReadSettings(file, warn, Known));
+        return new(UserFiles.ReadSettings(file, warn, KnownSettingKeys));
     }
 
     /// <summary>These settings, with some of them replaced.</summary>
@@ -225,17 +225,17 @@ internal sealed class ClientSettings
     {
         if (FindUsableLogin(logins, server) is not { } login)
         {
-            var requiresLogin = Protocol is null && AsksForLogin && Find(LoginOptions.IssuerKey) is not null;
+            var requiresLogin = Protocol is null && NeedsSavedLogin && Find(LoginOptions.IssuerKey) is not null;
             if (!requiresLogin)
             {
                 return this;
             }
 
             var hasTls = ImpliesTls(SavedLogin.BrokersIn(server));
-            return new(_settings) { Security = SecurityWith(hasTls, RequireLoginAsync) };
+            return new(_settings) { Security = CreateOAuthSecurity(hasTls, RequireLoginAsync) };
         }
 
-        return new(_settings) { Security = SecurityWith(login.HasTls || Protocol == "SASL_SSL", GetTokenAsync) };
+        return new(_settings) { Security = CreateOAuthSecurity(login.HasTls || Protocol == "SASL_SSL", GetTokenAsync) };
 
         async ValueTask<string> GetTokenAsync(CancellationToken cancellation)
         {
@@ -262,7 +262,7 @@ internal sealed class ClientSettings
 
     /// <summary>Creates OAUTHBEARER security options that use the certificates from these settings.</summary>
     /// <exception cref="CommandException">A setting is not understood.</exception>
-    public SecurityOptions SecurityWith(bool hasTls, Func<CancellationToken, ValueTask<string>> token)
+    public SecurityOptions CreateOAuthSecurity(bool hasTls, Func<CancellationToken, ValueTask<string>> token)
     {
         try
         {
@@ -283,7 +283,7 @@ internal sealed class ClientSettings
 
     private SavedLogin? FindUsableLogin(LoginStore logins, string server)
     {
-        var usesSaslLogin = AsksForLogin && Security.Sasl is not null;
+        var usesSaslLogin = NeedsSavedLogin && Security.Sasl is not null;
         if (Protocol is not null && !usesSaslLogin)
         {
             return null;

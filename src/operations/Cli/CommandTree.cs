@@ -33,7 +33,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     public const string Program = "milena";
 
     /// <summary>The hidden command that the shell scripts of <see cref="CompletionCommand"/> call.</summary>
-    internal const string Complete = "complete";
+    internal const string CompleteCommandName = "complete";
 
     internal static readonly ParserConfiguration Parsing = new()
     {
@@ -83,7 +83,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
                 .Concat(StandaloneCommands.Select(ToHelpRow)));
 
     /// <summary>Each command with what its <c>--help</c> prints.</summary>
-    internal IEnumerable<(string Name, string Help)> Helps
+    internal IEnumerable<(string Name, string Help)> HelpTexts
     {
         get
         {
@@ -132,7 +132,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     }
 
     /// <summary>Creates the command group with the given name; returns null if there is none.</summary>
-    internal static Command? GroupOf(string word) => Array.Find(Groups, group => group.Name == word)?.Create();
+    internal static Command? CreateGroup(string word) => Array.Find(Groups, group => group.Name == word)?.Create();
 
     private static string FormatHelp(ICommand command) => $"usage: {Program} {command.Name} {command.Help}";
 
@@ -173,7 +173,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     private async Task<int> FindAndRunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var first = arguments[0];
-        if (first == Complete)
+        if (first == CompleteCommandName)
         {
             return PrintAndSucceed(terminal, ListCompletions(arguments.ElementAtOrDefault(1) ?? ""));
         }
@@ -248,7 +248,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
     }
 
     private string SuggestCommand(IReadOnlyList<string> arguments) =>
-        new CommandHints(Helps.Select(command => command.Name).Append("help")).For(arguments);
+        new CommandHints(HelpTexts.Select(command => command.Name).Append("help")).For(arguments);
 
     private string ListCompletions(string line)
     {
@@ -260,7 +260,7 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
             firstWords.Add(new Suggestion(start.Name, start.Summary));
         }
 
-        var completer = new Completer(GroupOf, firstWords, StandaloneCommands, start);
+        var completer = new Completer(CreateGroup, firstWords, StandaloneCommands, start);
         return string.Join('\n', completer.Complete(line).Select(FormatSuggestion));
     }
 

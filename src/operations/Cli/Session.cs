@@ -19,7 +19,7 @@ internal sealed class Session : IAsyncDisposable
     private readonly Lazy<ClientSettings> _settings;
     private readonly Lazy<MilenaClient> _client;
     private readonly Lazy<ServiceClient> _http;
-    private readonly SharedOptions _shared;
+    private readonly SharedOptions _sharedOptions;
     private readonly TaskCompletionSource<string> _unreachable =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
     private BootstrapTransport? _transport;
@@ -27,7 +27,7 @@ internal sealed class Session : IAsyncDisposable
     public Session(ParseResult parsed, SharedOptions shared, Terminal terminal)
     {
         _parsed = parsed;
-        _shared = shared;
+        _sharedOptions = shared;
         Terminal = terminal;
         Output = new Output(terminal.Output, isJson: Get(shared.Output) == "json");
         _settings = new(ReadSettings);
@@ -41,7 +41,7 @@ internal sealed class Session : IAsyncDisposable
     public Output Output { get; }
 
     /// <summary>The file of <c>--config</c>; null if there is none.</summary>
-    public string? ConfigFile => Get(_shared.Config);
+    public string? ConfigFile => Get(_sharedOptions.Config);
 
     /// <summary>The settings from the <c>--config</c> file, combined with the saved login for the brokers.</summary>
     public ClientSettings Settings => _settings.Value;
@@ -64,7 +64,7 @@ internal sealed class Session : IAsyncDisposable
     public Task<string> Unreachable => _unreachable.Task;
 
     /// <summary>The bootstrap servers, from the command line, the settings, the environment or the default.</summary>
-    public string Server => Get(_shared.Server) ?? GetDefaultServer(Settings);
+    public string Server => Get(_sharedOptions.Server) ?? GetDefaultServer(Settings);
 
     /// <summary>
     /// Cancelled when the user presses Ctrl+C. Read-only commands need not use it: the signal then just ends the
@@ -152,19 +152,19 @@ internal sealed class Session : IAsyncDisposable
     private ClientSettings ReadSettings()
     {
         var settings = ClientSettings.Read(ConfigFile, Terminal.Errors.WriteLine);
-        if (_shared.Service is not null)
+        if (_sharedOptions.Service is not null)
         {
             return settings;
         }
 
-        var server = Get(_shared.Server) ?? GetDefaultServer(settings);
-        return settings.WithLogin(LoginStore.OfUser, server);
+        var server = Get(_sharedOptions.Server) ?? GetDefaultServer(settings);
+        return settings.WithLogin(LoginStore.ForCurrentUser, server);
     }
 
     private ServiceClient CreateServiceClient()
     {
-        var service = _shared.Service ?? throw new InvalidOperationException("The command asks no service.");
-        return new ServiceClient(service, Get(_shared.Url), Terminal, Settings);
+        var service = _sharedOptions.Service ?? throw new InvalidOperationException("The command asks no service.");
+        return new ServiceClient(service, Get(_sharedOptions.Url), Terminal, Settings);
     }
 
     private void HandleStopSignal(PosixSignalContext signal)

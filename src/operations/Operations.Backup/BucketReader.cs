@@ -9,7 +9,7 @@ namespace Milena.Operations.Backup;
 /// <param name="length">The expected length in bytes.</param>
 internal sealed class BucketReader(Bucket bucket, string name, long length) : Stream
 {
-    private const int PieceBytes = 4 << 20;
+    private const int ChunkBytes = 4 << 20;
 
     /// <summary>
     /// How often to try a chunk whose response is interrupted. The bucket client does not retry once a response has
@@ -20,10 +20,10 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
     /// <summary>
     /// The read buffer. For a small object it has one spare byte, so that the first read is short and reveals the end.
     /// </summary>
-    private readonly byte[] _piece = new byte[Math.Min(length + 1, PieceBytes)];
+    private readonly byte[] _chunk = new byte[Math.Min(length + 1, ChunkBytes)];
     private long _position;
-    private int _piecePosition;
-    private int _pieceLength;
+    private int _chunkPosition;
+    private int _chunkLength;
     private bool _isAtEnd;
 
     public override bool CanRead => true;
@@ -42,17 +42,17 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (_piecePosition == _pieceLength && !_isAtEnd)
+        if (_chunkPosition == _chunkLength && !_isAtEnd)
         {
-            _pieceLength = await ReadPieceAsync(cancellationToken).ConfigureAwait(false);
-            _piecePosition = 0;
-            _position += _pieceLength;
-            _isAtEnd = _pieceLength < _piece.Length;
+            _chunkLength = await ReadChunkAsync(cancellationToken).ConfigureAwait(false);
+            _chunkPosition = 0;
+            _position += _chunkLength;
+            _isAtEnd = _chunkLength < _chunk.Length;
         }
 
-        var count = Math.Min(buffer.Length, _pieceLength - _piecePosition);
-        _piece.AsMemory(_piecePosition, count).CopyTo(buffer);
-        _piecePosition += count;
+        var count = Math.Min(buffer.Length, _chunkLength - _chunkPosition);
+        _chunk.AsMemory(_chunkPosition, count).CopyTo(buffer);
+        _chunkPosition += count;
         return count;
     }
 
@@ -70,13 +70,13 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
-    private async Task<int> ReadPieceAsync(CancellationToken cancellation)
+    private async Task<int> ReadChunkAsync(CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return await bucket.ReadAsync(name, _position, _piece, cancellation).ConfigureAwait(false);
+                return await bucket.ReadAsync(name, _position, _chunk, cancellation).ConfigureAwait(false);
             }
             catch (IOException e)
                 when (attempt < MaxAttempts && e.InnerException is IOException or HttpRequestException)

@@ -24,15 +24,15 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     private static readonly TimeSpan DeletionCheckInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>How many partitions are copied at a time: each needs a file, and memory for a batch.</summary>
-    private const int PartitionsAtOnce = 16;
+    private const int MaxConcurrentPartitions = 16;
 
     /// <summary>
     /// How many files are completed at a time. In a bucket, each needs a request that uploads the rest of the file.
     /// </summary>
-    private const int FilesAtOnce = 4;
+    private const int MaxConcurrentFileCompletions = 4;
 
     /// <summary>The type of share groups, whose offsets are read with a different request.</summary>
-    private const string ShareGroup = "share";
+    private const string ShareGroupType = "share";
 
     /// <summary>How long to wait for open transactions. Most producers use a one-minute transaction timeout.</summary>
     private static readonly TimeSpan TransactionTimeout = TimeSpan.FromSeconds(90);
@@ -112,7 +112,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         foreach (var topic in ranges.GroupBy(range => range.Topic.Name))
         {
             var partitions = new List<BackupPartition>();
-            foreach (var chunk in topic.OrderBy(range => range.Partition).Chunk(PartitionsAtOnce))
+            foreach (var chunk in topic.OrderBy(range => range.Partition).Chunk(MaxConcurrentPartitions))
             {
                 var copied =
                     await CopyUnlessDeletedAsync(chunk, warnings, ReportProgress, cancellation).ConfigureAwait(false);
@@ -488,7 +488,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         IEnumerable<BackupTopic> savedTopics, List<string> warnings, CancellationToken cancellation)
     {
         var groupsByIsShare = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
-            .ToLookup(group => group.Type == ShareGroup, group => group.Id);
+            .ToLookup(group => group.Type == ShareGroupType, group => group.Id);
         // Groups that this user may not see are not listed, just like deleted groups. Ask for their offsets to
         // distinguish the two.
         var unlisted = savedTopics.SelectMany(topic => topic.Partitions)
@@ -661,7 +661,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             var copied = new (CopyRange, IReadOnlyList<BackupFile>)[ranges.Length];
             var parallelism = new ParallelOptions
             {
-                MaxDegreeOfParallelism = FilesAtOnce,
+                MaxDegreeOfParallelism = MaxConcurrentFileCompletions,
                 CancellationToken = cancellation,
             };
             await Parallel.ForAsync(0, ranges.Length, parallelism, async (i, stop) =>

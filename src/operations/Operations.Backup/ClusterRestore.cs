@@ -68,7 +68,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     private const string MaxMessageBytes = "max.message.bytes";
 
     /// <summary>Partitions are written in parallel, because each often waits for the cluster.</summary>
-    private const int PartitionsAtOnce = 8;
+    private const int MaxConcurrentPartitions = 8;
 
     private const int ChecksumBufferBytes = 128 << 10;
 
@@ -169,7 +169,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         select (GetFileName(topic, partition.Index, file), file);
 
     private static ParallelOptions CreateParallelOptions(CancellationToken cancellation) =>
-        new() { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation };
+        new() { MaxDegreeOfParallelism = MaxConcurrentPartitions, CancellationToken = cancellation };
 
     /// <summary>Checks that the cluster can take the topics, without changing it.</summary>
     private async Task<RestorePlan> PlanRestoreAsync(

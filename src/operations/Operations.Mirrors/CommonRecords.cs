@@ -63,13 +63,13 @@ public static class CommonRecords
         && topic.Marks.GetValueOrDefault(FailbackOpenMark) == FormatCutoverTime(topic);
 
     /// <summary>Whether failback is requested and the topic has passed the failback checks.</summary>
-    internal static bool FlowsBack(this MirrorTopic topic) =>
+    internal static bool IsFailingBack(this MirrorTopic topic) =>
         topic.State != MirrorState.Switched && topic.HasFlowedBack();
 
     /// <summary>Notes that the source has no records of its own since the cutover.</summary>
-    internal static Task MarkFlowAsync(this MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
+    internal static Task MarkFailbackStartedAsync(this MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
     {
-        if (topic.FlowsBack())
+        if (topic.IsFailingBack())
         {
             return Task.CompletedTask;
         }

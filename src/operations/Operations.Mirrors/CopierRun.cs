@@ -10,8 +10,8 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     private readonly ChangeSignal _requested = new();
     private readonly ChangeSignal _completed = new();
     private long _roundsStarted;
-    private long _lastCompleted;
-    private volatile Outcome _last = new(At: null, Error: null, Notes: [], Topics: []);
+    private long _lastCompletedRound;
+    private volatile Outcome _lastOutcome = new(At: null, Error: null, Notes: [], Topics: []);
     private volatile TaskCompletionSource _interrupted = new();
 
     /// <param name="At">The timestamp of the last round that succeeded.</param>
@@ -25,7 +25,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     {
         get
         {
-            var last = _last;
+            var last = _lastOutcome;
             var round = new MirrorRound(
                 copier.Kind, last.At is { } at ? link.Time.GetElapsedTime(at) : null, last.Error, last.Notes);
             return round with { Notes = RoundNotes.Update(round, last.Topics, link.FindContext()?.Topics ?? []) };
@@ -40,7 +40,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
             await _mutex.WaitAsync(stopping);
             var requested = _requested.Next();
             var roundNumber = Interlocked.Increment(ref _roundsStarted);
-            var before = _last;
+            var before = _lastOutcome;
             MirrorContext? context;
             TimeSpan? duration;
             try
@@ -54,9 +54,9 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
                 _mutex.Release();
             }
 
-            if (context is { Stored.IsPaused: true } || _last.At != before.At)
+            if (context is { Stored.IsPaused: true } || _lastOutcome.At != before.At)
             {
-                Volatile.Write(ref _lastCompleted, roundNumber);
+                Volatile.Write(ref _lastCompletedRound, roundNumber);
                 _completed.Notify();
             }
 
@@ -91,7 +91,7 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         }
 
         var completed = _completed.Next();
-        while (Volatile.Read(ref _lastCompleted) <= roundsStartedBefore)
+        while (Volatile.Read(ref _lastCompletedRound) <= roundsStartedBefore)
         {
             await completed;
             completed = _completed.Next();
@@ -131,12 +131,12 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
         try
         {
             var notes = (await copying).Select(note => note with { Text = link.Settings.Hide(note.Text) });
-            if (_last.Error is not null)
+            if (_lastOutcome.Error is not null)
             {
                 MirrorLog.RoundRecovered(link.Log, link.Name, copier.Kind);
             }
 
-            _last = new Outcome(link.Time.GetTimestamp(), null, [.. notes], context.Topics);
+            _lastOutcome = new Outcome(link.Time.GetTimestamp(), null, [.. notes], context.Topics);
             return link.Time.GetElapsedTime(began);
         }
         catch (Exception e) when (!stopping.IsCancellationRequested)
@@ -144,12 +144,12 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
             if (!roundCancellation.IsCancellationRequested)
             {
                 var reason = link.Settings.Hide(e.Message);
-                if (_last.Error is null)
+                if (_lastOutcome.Error is null)
                 {
                     MirrorLog.RoundFailed(link.Log, link.Name, copier.Kind, reason);
                 }
 
-                _last = _last with { Error = reason };
+                _lastOutcome = _lastOutcome with { Error = reason };
             }
 
             return TimeSpan.Zero;

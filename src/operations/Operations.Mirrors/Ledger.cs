@@ -20,14 +20,14 @@ internal readonly record struct LedgerChange<TKey>(TKey Key, string? Value);
 internal sealed class Ledger<TKey>
     where TKey : notnull
 {
-    private const int MarksAtOnce = 1000;
+    private const int MaxMarksPerWrite = 1000;
     private const int DigestBytes = 12;
     private const string Absent = "";
 
     private readonly MirrorContext _context;
     private readonly Func<TKey, string> _getMarkName;
     private readonly Dictionary<string, string> _marks;
-    private readonly Dictionary<string, string?> _settled = [];
+    private readonly Dictionary<string, string?> _markUpdates = [];
 
     /// <param name="kind">The prefix of this ledger's mark names.</param>
     /// <param name="partsOf">Returns the strings that together identify a key.</param>
@@ -55,7 +55,7 @@ internal sealed class Ledger<TKey>
         {
             foreach (var name in unseen)
             {
-                _settled[name] = null;
+                _markUpdates[name] = null;
             }
         }
     }
@@ -66,7 +66,7 @@ internal sealed class Ledger<TKey>
     public List<TKey> Differences { get; } = [];
 
     /// <summary>Values here that the mirror has not put there.</summary>
-    public HashSet<TKey> MadeHere { get; } = [];
+    public HashSet<TKey> CreatedLocally { get; } = [];
 
     /// <summary>
     /// Applies a subset of <see cref="Changes"/>. Call it even with no changes, because it also updates stale marks.
@@ -75,10 +75,10 @@ internal sealed class Ledger<TKey>
     public async Task<List<(TKey Key, ClientException Error)>> ApplyAsync(
         IReadOnlyList<LedgerChange<TKey>> changes, Func<LedgerChange<TKey>, Task> apply, CancellationToken cancellation)
     {
-        await StoreMarksAsync(_settled, cancellation).ConfigureAwait(false);
-        _settled.Clear();
+        await StoreMarksAsync(_markUpdates, cancellation).ConfigureAwait(false);
+        _markUpdates.Clear();
         var rejected = new List<(TKey, ClientException)>();
-        foreach (var chunk in changes.Chunk(MarksAtOnce))
+        foreach (var chunk in changes.Chunk(MaxMarksPerWrite))
         {
             await StoreMarksAsync(
                 chunk.ToDictionary(change => _getMarkName(change.Key), FormatPendingMark),
@@ -125,7 +125,7 @@ internal sealed class Ledger<TKey>
         if (copiedDigests.Length > 1 && copiedDigests[0] == localDigest)
         {
             // An earlier change was applied but not confirmed.
-            _settled[name] = local is null ? null : localDigest;
+            _markUpdates[name] = local is null ? null : localDigest;
         }
 
         if (copiedDigests.Contains(localDigest))
@@ -140,12 +140,12 @@ internal sealed class Ledger<TKey>
 
         if (local is not null)
         {
-            MadeHere.Add(key);
+            CreatedLocally.Add(key);
         }
 
         if (source is null)
         {
-            _settled[name] = null;
+            _markUpdates[name] = null;
         }
         else if (source != local)
         {
@@ -157,7 +157,7 @@ internal sealed class Ledger<TKey>
     {
         foreach (var chunk in marks.Where(mark => mark.Value != _marks.GetValueOrDefault(mark.Key))
             .ToList()
-            .Chunk(MarksAtOnce))
+            .Chunk(MaxMarksPerWrite))
         {
             await _context.MarkAsync(chunk.ToDictionary(), cancellation).ConfigureAwait(false);
             foreach (var (name, value) in chunk)

@@ -30,7 +30,7 @@ public sealed class MirrorContext
     public MilenaClient Source => _link.Source;
 
     /// <summary>The client of the local cluster.</summary>
-    public MilenaClient Own => _link.Own;
+    public MilenaClient Own => _link.Local;
 
     public TimeProvider Time => _link.Time;
 

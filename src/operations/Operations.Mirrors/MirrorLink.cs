@@ -26,7 +26,7 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
 
     internal IMirrorHost Host => host;
 
-    internal MilenaClient Own => own;
+    internal MilenaClient Local => own;
 
     internal TimeProvider Time => time;
 

@@ -8,7 +8,7 @@ namespace Milena.Operations.Resources;
 internal sealed class ConnectorResources
 {
     private const string Kind = "connector";
-    private const string Class = "connector.class";
+    private const string ClassSetting = "connector.class";
     private const string Running = "RUNNING";
 
     /// <summary>What a worker shows in place of a secret to a user who may not change it.</summary>
@@ -183,9 +183,9 @@ internal sealed class ConnectorResources
     private async Task<IEnumerable<string>> ValidateSettingsAsync(
         Dictionary<string, string?> settings, ResourcePlan plan, CancellationToken cancellation)
     {
-        if (settings.GetValueOrDefault(Class) is not { Length: > 0 } plugin)
+        if (settings.GetValueOrDefault(ClassSetting) is not { Length: > 0 } plugin)
         {
-            return [$"The setting {Class} is missing."];
+            return [$"The setting {ClassSetting} is missing."];
         }
 
         try
@@ -234,7 +234,7 @@ internal sealed class ConnectorResources
             var config = listing?["info"]?["config"] as JsonObject ?? [];
             var settings = config
                 .Where(setting => setting is { Key: not "name", Value: not null })
-                .OrderBy(setting => setting.Key != Class)
+                .OrderBy(setting => setting.Key != ClassSetting)
                 .ThenBy(setting => setting.Key, StringComparer.Ordinal)
                 .ToDictionary(setting => setting.Key, setting => setting.Value!.ToString());
             connectors.Add(name, (state, settings));
@@ -255,7 +255,7 @@ internal sealed class ConnectorResources
         foreach (var (name, value) in settings)
         {
             // Without the plug-in's definitions, any setting but the class may be a password.
-            var mayBePassword = declared?.Contains(name) ?? name != Class;
+            var mayBePassword = declared?.Contains(name) ?? name != ClassSetting;
             if (value != Masked && !Secrets.IsSecret(name, value, mayBePassword))
             {
                 continue;

@@ -10,11 +10,11 @@ namespace Milena.Operations.Resources;
 /// <param name="before">The settings that the worker has; empty for a new connector.</param>
 internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<string, string> before)
 {
-    private const string Prefix = "topic.prefix";
-    private const string Pattern = "topics.regex";
+    private const string PrefixSetting = "topic.prefix";
+    private const string PatternSetting = "topics.regex";
 
-    private static readonly string[] SinkKeys = ["topics", Pattern];
-    private static readonly string[] SourceKeys = ["topic", "kafka.topic", Prefix, "webhook.topics"];
+    private static readonly string[] SinkKeys = ["topics", PatternSetting];
+    private static readonly string[] SourceKeys = ["topic", "kafka.topic", PrefixSetting, "webhook.topics"];
 
     private readonly Dictionary<string, string> _settings = connector.Settings.ToDictionary(
         setting => setting.Key, setting => (setting.Value.Text ?? before.GetValueOrDefault(setting.Key) ?? "").Trim());
@@ -38,7 +38,7 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
 
         if (FindReasonUnknown(active) is { } reason)
         {
-            used.Unknown.Add((connector, reason));
+            used.UnresolvedResources.Add((connector, reason));
         }
     }
 
@@ -46,11 +46,11 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
     {
         // Split lists at commas, and maps such as webhook.topics also at equals signs.
         used.Add(value.Split([',', '='], StringSplitOptions.TrimEntries));
-        if (key == Prefix)
+        if (key == PrefixSetting)
         {
             used.Add(topic => topic.StartsWith(value, StringComparison.Ordinal));
         }
-        else if (key == Pattern)
+        else if (key == PatternSetting)
         {
             try
             {
@@ -58,8 +58,8 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
             }
             catch (FormatException)
             {
-                used.Unknown.Add(
-                    (connector, $"{Pattern} of the connector '{connector.Name}' is no pattern in Java's syntax."));
+                used.UnresolvedResources.Add(
+                    (connector, $"{PatternSetting} of the connector '{connector.Name}' is no pattern in Java's syntax."));
             }
         }
         else if (key.EndsWith(".subject.name.strategy", StringComparison.Ordinal)

@@ -64,7 +64,7 @@ public sealed class ResourcePlan
     private readonly List<ResourceChange> _deletions = [];
     private readonly List<PlanError> _errors = [];
     private readonly List<string> _notes = [];
-    private readonly List<string> _kept = [];
+    private readonly List<string> _unprunedResources = [];
 
     private ResourcePlan(PlanOptions options, Secrets secrets)
     {
@@ -83,7 +83,7 @@ public sealed class ResourcePlan
     public IReadOnlyList<string> Notes => _notes;
 
     /// <summary>The resources that are not in the file, and that remain because pruning is off.</summary>
-    public IReadOnlyList<string> Kept => _kept;
+    public IReadOnlyList<string> Kept => _unprunedResources;
 
     internal PlanOptions Options { get; }
 
@@ -131,7 +131,7 @@ public sealed class ResourcePlan
 
         if (plan._deletions.Count > earlierDeletionCount)
         {
-            foreach (var (resource, reason) in plan.UsedTopics.Unknown)
+            foreach (var (resource, reason) in plan.UsedTopics.UnresolvedResources)
             {
                 plan.Reject(resource, $"No topic or subject can be pruned, because {reason}");
             }
@@ -163,7 +163,7 @@ public sealed class ResourcePlan
     {
         if (!Options.Prune)
         {
-            _kept.Add(what);
+            _unprunedResources.Add(what);
         }
 
         return Options.Prune;

@@ -24,15 +24,15 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     /// The version number of each schema in the target registry. Applying the plan adds the numbers of newly registered
     /// versions, so that later steps can reference them.
     /// </summary>
-    private readonly Dictionary<SchemaResource, int> _numbers = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<SchemaResource, int> _versionNumbers = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Detects cycles. The value is false while a version is being planned, and true afterwards.</summary>
     private readonly Dictionary<SchemaResource, bool> _visited = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>The schemas that each version references, in declaration order.</summary>
-    private readonly Dictionary<SchemaResource, List<Target>> _targets = new(ReferenceEqualityComparer.Instance);
+    private readonly Dictionary<SchemaResource, List<Target>> _resolvedReferences = new(ReferenceEqualityComparer.Instance);
 
-    private HashSet<string> _subjects = [];
+    private HashSet<string> _existingSubjects = [];
 
     private SchemaResources Schemas => field ??= new(servers.Registry());
 
@@ -53,7 +53,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         wanted.Schemas.SelectMany(subject => subject.Versions)
             .SelectMany(version => new[] { version.Metadata, version.RuleSet })
             .SelectMany(Secrets.InSchemaPart).ToList().ForEach(plan.Secrets.Add);
-        _subjects = [.. await Schemas.ListAsync(cancellation)];
+        _existingSubjects = [.. await Schemas.ListAsync(cancellation)];
         foreach (var subject in wanted.Schemas)
         {
             await PlanSubjectLevelAsync(subject, changesGlobalLevel, cancellation);
@@ -70,14 +70,14 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     public async Task PruneAsync(CancellationToken cancellation)
     {
-        var unusedSubjects = _subjects.Except(_wanted.Keys)
+        var unusedSubjects = _existingSubjects.Except(_wanted.Keys)
             .Where(name => !name.StartsWith('_') && !plan.UsedTopics.ContainsSubject(name))
             .Order(StringComparer.Ordinal)
             .ToList();
         var references = new Dictionary<string, List<string>>();
         if (unusedSubjects.Count > 0 && plan.Options.Prune)
         {
-            foreach (var subject in _subjects)
+            foreach (var subject in _existingSubjects)
             {
                 var versions = await GetRegisteredVersionsAsync(subject, cancellation);
                 references[subject] =
@@ -89,8 +89,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         }
 
         // Keep subjects that a remaining subject references. Delete the others, with referencing subjects first.
-        var remaining = _subjects.Except(unusedSubjects)
-            .Concat(_targets.Values.SelectMany(targets => targets).Select(target => target.Subject));
+        var remaining = _existingSubjects.Except(unusedSubjects)
+            .Concat(_resolvedReferences.Values.SelectMany(targets => targets).Select(target => target.Subject));
         var needed = Dependencies.SortTopologically(remaining, GetReferencedSubjects);
         foreach (var subject in Enumerable.Reverse(
             Dependencies.SortTopologically(unusedSubjects, GetReferencedSubjects))
@@ -176,14 +176,14 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
             foreach (var target in await ResolveReferencesAsync(subject.Name, version, cancellation))
             {
-                if (!_numbers.ContainsKey(target.Schema))
+                if (!_versionNumbers.ContainsKey(target.Schema))
                 {
                     await PlanWithDependenciesAsync(_wanted[target.Subject], target.Schema, cancellation);
                 }
             }
 
             await PlanVersionAsync(
-                subject, version, earlier.FindAll(resource => !_numbers.ContainsKey(resource)), cancellation);
+                subject, version, earlier.FindAll(resource => !_versionNumbers.ContainsKey(resource)), cancellation);
         }
         catch (Exception e)
             when (e is InvalidSchemaException or ServiceException { Code: 422 or (>= 42200 and < 42300) })
@@ -199,13 +199,13 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         SubjectResource subject, SchemaResource version, List<SchemaResource> pending, CancellationToken cancellation)
     {
         var name = subject.Name;
-        var exists = _subjects.Contains(subject.Name);
-        var canQueryRegistry = exists && _targets[version].TrueForAll(target => _numbers.ContainsKey(target.Schema));
+        var exists = _existingSubjects.Contains(subject.Name);
+        var canQueryRegistry = exists && _resolvedReferences[version].TrueForAll(target => _versionNumbers.ContainsKey(target.Schema));
         if (canQueryRegistry
             && await Schemas.FindVersionAsync(name, version, GetNumberedReferences(version), cancellation)
                 is { } number)
         {
-            _numbers[version] = number;
+            _versionNumbers[version] = number;
             if (ReferenceEquals(version, subject.Versions[^1])
                 && (await Schemas.Registry.ListVersionsAsync(name, cancellation)).Max() > number)
             {
@@ -255,7 +255,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     private async Task RegisterAsync(string subject, SchemaResource version, CancellationToken cancellation) =>
-        _numbers[version] = await Schemas.RegisterAsync(subject, version, GetNumberedReferences(version), cancellation);
+        _versionNumbers[version] = await Schemas.RegisterAsync(subject, version, GetNumberedReferences(version), cancellation);
 
     private async Task RegisterUncheckedAsync(string subject, SchemaResource version, CancellationToken cancellation)
     {
@@ -272,8 +272,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     }
 
     private List<SchemaReference> GetNumberedReferences(SchemaResource version) =>
-        _targets[version].ConvertAll(
-            target => new SchemaReference(target.Link.Name, target.Link.Subject, _numbers[target.Schema]));
+        _resolvedReferences[version].ConvertAll(
+            target => new SchemaReference(target.Link.Name, target.Link.Subject, _versionNumbers[target.Schema]));
 
     private async Task<List<string>> CheckCompatibilityLocallyAsync(
         string subject, SchemaResource version, List<SchemaResource> before, CancellationToken cancellation)
@@ -342,7 +342,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     private async Task<List<Target>> ResolveReferencesAsync(
         string subject, SchemaResource version, CancellationToken cancellation)
     {
-        if (_targets.TryGetValue(version, out var known))
+        if (_resolvedReferences.TryGetValue(version, out var known))
         {
             return known;
         }
@@ -361,7 +361,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             targets.Add(new(link, name, schema));
         }
 
-        _targets[version] = targets;
+        _resolvedReferences[version] = targets;
         return targets;
     }
 
@@ -371,7 +371,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     /// <summary>In a new subject, a version without a number is known by its position in the file, from 1.</summary>
     private SchemaResource? FindByPosition(string subject, IEnumerable<SchemaResource> versions, SchemaLink link)
     {
-        if (link.Version is not { } position || _subjects.Contains(subject))
+        if (link.Version is not { } position || _existingSubjects.Contains(subject))
         {
             return null;
         }
@@ -384,9 +384,9 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     {
         if (!_registered.TryGetValue(subject, out var versions))
         {
-            versions = _subjects.Contains(subject) ? await Schemas.ReadVersionsAsync(subject, cancellation) : [];
+            versions = _existingSubjects.Contains(subject) ? await Schemas.ReadVersionsAsync(subject, cancellation) : [];
             _registered[subject] = versions;
-            versions.ForEach(version => _numbers[version] = version.Number!.Value);
+            versions.ForEach(version => _versionNumbers[version] = version.Number!.Value);
         }
 
         return versions;

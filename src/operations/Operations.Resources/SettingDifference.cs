@@ -18,7 +18,7 @@ internal sealed class SettingDifference
         IReadOnlyDictionary<string, ConfigEntry> current,
         ResourcePlan plan)
     {
-        var explicitSettings = SelectOwnSettings(owner, current).ToDictionary(setting => setting.Name);
+        var explicitSettings = SelectExplicitSettings(owner, current).ToDictionary(setting => setting.Name);
         foreach (var (name, value) in wanted)
         {
             var before = current.GetValueOrDefault(name) is { } entry && entry.Source == GetConfigSource(owner)
@@ -68,7 +68,7 @@ internal sealed class SettingDifference
 
     public static Dictionary<string, Given> Export(
         ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) =>
-        SelectOwnSettings(owner, settings).ToDictionary(setting => setting.Name, ToExportedValue);
+        SelectExplicitSettings(owner, settings).ToDictionary(setting => setting.Name, ToExportedValue);
 
     /// <summary>
     /// Brokers hide sensitive values, so these cannot be compared, and are set again only on request.
@@ -95,7 +95,7 @@ internal sealed class SettingDifference
     /// Selects the settings made directly on the resource. Omits throttled replica lists, which belong to a running
     /// reassignment and contain this cluster's broker ids.
     /// </summary>
-    private static IEnumerable<ConfigEntry> SelectOwnSettings(
+    private static IEnumerable<ConfigEntry> SelectExplicitSettings(
         ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) => settings.Values
         .Where(
             setting => setting.Source == GetConfigSource(owner)

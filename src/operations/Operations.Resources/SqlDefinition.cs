@@ -96,7 +96,7 @@ internal sealed partial class SqlDefinition
     public string Value => Unquote(_words[^1]);
 
     /// <summary>The streams and tables that the statement selects from.</summary>
-    public IEnumerable<string> Reads
+    public IEnumerable<string> InputSources
     {
         get
         {
@@ -131,7 +131,7 @@ internal sealed partial class SqlDefinition
         _words.Exists(word => word.ToUpperInvariant() is "'AVRO'" or "'PROTOBUF'" or "'JSON_SR'");
 
     /// <summary>The statement as <c>CREATE OR REPLACE</c>.</summary>
-    public string Replacing
+    public string CreateOrReplaceText
     {
         get
         {

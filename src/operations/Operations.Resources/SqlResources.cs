@@ -17,7 +17,7 @@ internal sealed class SqlResources(ResourceServers servers)
         var statements = new List<string>();
         foreach (var existing in await ReadDeployedStatementsAsync(cancellation))
         {
-            if (existing is { Definition.IsSource: true, Query: null } && existing.Definition.Reads.Any())
+            if (existing is { Definition.IsSource: true, Query: null } && existing.Definition.InputSources.Any())
             {
                 note($"The query of {existing.Definition.Name} was terminated. It runs where the file creates {existing.Definition.Name} again.");
             }
@@ -90,7 +90,7 @@ internal sealed class SqlResources(ResourceServers servers)
     {
         SqlDefinition.Insert => false,
         SqlDefinition.Type => statement.Mentions(definition.Name),
-        _ => statement.Reads.Contains(definition.Name) || statement.Name == definition.Name,
+        _ => statement.InputSources.Contains(definition.Name) || statement.Name == definition.Name,
     };
 
     private static string FormatDrop(Existing existing)
@@ -172,7 +172,7 @@ internal sealed class SqlResources(ResourceServers servers)
         }
         else if (before.Definition.IsSameAs(wanted))
         {
-            if (before.Query is null && wanted.Reads.Any())
+            if (before.Query is null && wanted.InputSources.Any())
             {
                 plan.AddNote(
                     $"The query of {name} was terminated, and is not started again. Drop {name} to have it created again.");
@@ -193,7 +193,7 @@ internal sealed class SqlResources(ResourceServers servers)
             AddStep(
                 ChangeAction.Update,
                 wanted.Kind,
-                step with { Definition = new(wanted.Replacing) },
+                step with { Definition = new(wanted.CreateOrReplaceText) },
                 plan,
                 before.Definition.Text);
         }
@@ -227,7 +227,7 @@ internal sealed class SqlResources(ResourceServers servers)
         var replaced = notInFile.FindAll(deployed =>
             deployed.Definition.Kind == wanted.Kind
                 && deployed.Definition.Name == name
-                && deployed.Definition.Reads.SequenceEqual(wanted.Reads));
+                && deployed.Definition.InputSources.SequenceEqual(wanted.InputSources));
         foreach (var old in replaced)
         {
             if (!plan.Options.Prune)
@@ -315,7 +315,7 @@ internal sealed class SqlResources(ResourceServers servers)
             }
             else
             {
-                plan.UsedTopics.Unknown.Add(
+                plan.UsedTopics.UnresolvedResources.Add(
                     (resource,
                         $"only the server can tell the topic of {definition.Name}. Apply the file without --prune first."));
             }
@@ -396,7 +396,7 @@ internal sealed class SqlResources(ResourceServers servers)
         var ordered =
             Dependencies.SortTopologically(
                 sources.Keys,
-                name => sources[name].SelectMany(existing => existing.Definition.Reads).Where(sources.ContainsKey));
+                name => sources[name].SelectMany(existing => existing.Definition.InputSources).Where(sources.ContainsKey));
         return
         [
             .. types,

@@ -11,7 +11,7 @@ internal sealed class UsedTopics
     /// <summary>
     /// The resources whose topics are unknown, each with the reason. Any entry blocks pruning of topics and subjects.
     /// </summary>
-    public List<(Resource Resource, string Reason)> Unknown { get; } = [];
+    public List<(Resource Resource, string Reason)> UnresolvedResources { get; } = [];
 
     /// <summary>
     /// Whether a converter uses RecordNameStrategy. If so, any subject without a dash may be in use.

@@ -8,7 +8,7 @@ namespace Milena.Cli.Access;
 /// <summary><c>milena acl</c>: lists, adds, deletes and explains ACLs.</summary>
 internal static class AclCommands
 {
-    private const string Prefixed = "--prefixed";
+    private const string PrefixedOptionName = "--prefixed";
 
     public static Command Create() => new("acl")
     {
@@ -60,7 +60,7 @@ internal static class AclCommands
             Description = "such as read, write, describe, all",
         };
         operations.CompletionSources.Add([.. AccessGrant.Words]);
-        var prefix = new Option<bool>(Prefixed, "--prefix") { Description = "the names are beginnings of names" };
+        var prefix = new Option<bool>(PrefixedOptionName, "--prefix") { Description = "the names are beginnings of names" };
         var host = new Option<string?>("--host") { HelpName = "ADDRESS", Description = "only from this address" };
         return new ClusterCommand(name, summary, async session =>
         {
@@ -81,7 +81,7 @@ internal static class AclCommands
 
             var added = await session.Admin.CreateAclsAsync(rules).ConfigureAwait(false);
             added.ThrowIfFailed();
-            session.Warn(rules.SelectMany(rule => RuleText.WarningsFor(rule, Prefixed)));
+            session.Warn(rules.SelectMany(rule => RuleText.WarningsFor(rule, PrefixedOptionName)));
             session.Output.WriteResult(
                 $"Added {ErrorText.Count(rules.Count, "ACL")} for {rules[0].Principal}.",
                 ("principal", rules[0].Principal),
@@ -111,7 +111,7 @@ internal static class AclCommands
             HelpName = "ADDRESS",
             Description = "only ACLs for this address; * for those for any",
         };
-        var prefixed = new Option<bool>(Prefixed, "--prefix") { Description = "only ACLs for beginnings of names" };
+        var prefixed = new Option<bool>(PrefixedOptionName, "--prefix") { Description = "only ACLs for beginnings of names" };
         var literal = new Option<bool>("--literal") { Description = "only ACLs for whole names" };
         return new ClusterCommand("delete", "delete ACLs", async session =>
         {

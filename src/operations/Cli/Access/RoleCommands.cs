@@ -7,7 +7,7 @@ namespace Milena.Cli.Access;
 /// <summary><c>milena role</c>: grants and revokes predefined sets of ACLs.</summary>
 internal static class RoleCommands
 {
-    private const string Prefixed = "--prefixed";
+    private const string PrefixedOptionName = "--prefixed";
 
     public static Command Create() => new("role")
     {
@@ -73,7 +73,7 @@ internal static class RoleCommands
         };
         var role = new Argument<string>("ROLE") { Description = "such as DeveloperRead" };
         role.CompletionSources.Add([.. Role.Predefined.Select(predefined => predefined.Name)]);
-        var prefix = new Option<bool>(Prefixed, "--prefix") { Description = "the names are beginnings of names" };
+        var prefix = new Option<bool>(PrefixedOptionName, "--prefix") { Description = "the names are beginnings of names" };
         return new ClusterCommand(name, summary, session =>
         {
             try
@@ -92,7 +92,7 @@ internal static class RoleCommands
     private static async Task GrantRoleAsync(Session session, Role role, IReadOnlyList<AclRule> rules)
     {
         (await session.Admin.CreateAclsAsync(rules).ConfigureAwait(false)).ThrowIfFailed();
-        session.Warn(rules.SelectMany(rule => RuleText.WarningsFor(rule, Prefixed)));
+        session.Warn(rules.SelectMany(rule => RuleText.WarningsFor(rule, PrefixedOptionName)));
         session.Output.WriteResult(
             $"{rules[0].Principal} has the role {role.Name}, as {FormatAclCount(rules.Count)}.",
             ("principal", rules[0].Principal),

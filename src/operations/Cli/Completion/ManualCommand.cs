@@ -34,7 +34,7 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
             ".SH DESCRIPTION",
             "Without a command, the program runs a node. The other commands work on any Kafka-compatible cluster.",
             ".SH COMMANDS",
-            .. tree.Helps.SelectMany(command => FormatSection(command.Name, command.Help)),
+            .. tree.HelpTexts.SelectMany(command => FormatSection(command.Name, command.Help)),
         ];
         terminal.Output.Write(string.Join('\n', lines) + '\n');
         return Task.FromResult(ExitCodes.Success);

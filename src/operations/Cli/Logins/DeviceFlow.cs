@@ -12,7 +12,7 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
     /// <summary>The RFC's default polling interval, and the amount added after a slow_down response.</summary>
     private static readonly TimeSpan PollIntervalStep = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan UnknownLifetime = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan DefaultCodeLifetime = TimeSpan.FromMinutes(10);
 
     /// <param name="scopes">Null for the default.</param>
     /// <returns>The tokens.</returns>
@@ -38,7 +38,7 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
         screen.WriteLine(SafeText.Line($"Open {url} and confirm the code {device.Required("user_code")}"));
         var interval = TimeSpan.FromSeconds(
             Math.Clamp((device.Seconds("interval") ?? PollIntervalStep).TotalSeconds, 1, 60));
-        var codeLifetime = device.Seconds("expires_in") ?? UnknownLifetime;
+        var codeLifetime = device.Seconds("expires_in") ?? DefaultCodeLifetime;
         for (var timeLeft = codeLifetime; timeLeft > TimeSpan.Zero; timeLeft -= interval)
         {
             await wait(interval, cancellation).ConfigureAwait(false);

@@ -16,7 +16,7 @@ internal static class LoginCommands
         var command = new ClusterCommand(
             "login",
             LoginSummary,
-            session => LogInAsync(session, options.Read(session, LoginStore.OfUser.Find(session.Server))),
+            session => LogInAsync(session, options.Read(session, LoginStore.ForCurrentUser.Find(session.Server))),
             "Later commands use the login only at the brokers and services that are named here.");
         options.All.ToList().ForEach(command.Add);
         return command;
@@ -36,7 +36,7 @@ internal static class LoginCommands
             var tokens = await flow.RunAsync(pendingLogin.Scopes, session.Stopped).ConfigureAwait(false);
             var login = pendingLogin.With(tokens, TimeProvider.System.GetUtcNow());
             await VerifyAtBrokersAsync(session, login).ConfigureAwait(false);
-            await LoginStore.OfUser.SaveAsync(login).ConfigureAwait(false);
+            await LoginStore.ForCurrentUser.SaveAsync(login).ConfigureAwait(false);
             if (login.RefreshToken is null)
             {
                 session.Terminal.Errors.WriteLine(
@@ -69,7 +69,7 @@ internal static class LoginCommands
             try
             {
                 await using var transport =
-                    new TcpTransport(session.Settings.SecurityWith(login.HasTls, _ => new(login.Token)));
+                    new TcpTransport(session.Settings.CreateOAuthSecurity(login.HasTls, _ => new(login.Token)));
                 await using var connection = await transport
                     .ConnectAsync(
                         broker.IdnHost, broker.Port, options.ClientId, options.RequestTimeout, session.Stopped)
@@ -105,7 +105,7 @@ internal static class LoginCommands
     private static async Task<int> LogOutAsync(Session session, bool all)
     {
         var removed =
-            await LoginStore.OfUser.RemoveAsync(login => all || login.IsFor(session.Server)).ConfigureAwait(false);
+            await LoginStore.ForCurrentUser.RemoveAsync(login => all || login.IsFor(session.Server)).ConfigureAwait(false);
         if (removed is [] && !all)
         {
             throw new CommandException(

@@ -22,12 +22,12 @@ internal sealed class LoginOptions
         "--client-id", "ID", "the command line's client there", ClientIdKey);
     private readonly Option<string?> _scopes = CreateOption(
         "--scopes", "LIST", "in place of openid,profile,email,offline_access", ScopesKey);
-    private readonly Option<string?> _token = CreateOption(
+    private readonly Option<string?> _tokenType = CreateOption(
         "--token-type", "access|id", "id sends the ID token instead of the access token", TokenKey);
 
     public static IEnumerable<string> Keys => [IssuerKey, ClientIdKey, SecretKey, ScopesKey, TokenKey];
 
-    public IReadOnlyList<Option> All => [_issuer, _clientId, _scopes, _token, .. _services.All];
+    public IReadOnlyList<Option> All => [_issuer, _clientId, _scopes, _tokenType, .. _services.All];
 
     /// <returns>A login that has no tokens yet.</returns>
     /// <exception cref="CommandException">A value is missing or invalid.</exception>
@@ -44,12 +44,12 @@ internal sealed class LoginOptions
         var hasTls = settings.Find("security.protocol")?.ToUpperInvariant() switch
         {
             null => previousLogin?.HasTls ?? impliesTls,
-            "SASL_SSL" when settings.AsksForLogin => true,
-            "SASL_PLAINTEXT" when settings.AsksForLogin => false,
+            "SASL_SSL" when settings.NeedsSavedLogin => true,
+            "SASL_PLAINTEXT" when settings.NeedsSavedLogin => false,
             _ => throw new CommandException(
                 "The file of --config needs security.protocol=SASL_SSL, sasl.mechanism=OAUTHBEARER and no other login."),
         };
-        var usesIdToken = FindOptionOrSetting(_token, TokenKey) switch
+        var usesIdToken = FindOptionOrSetting(_tokenType, TokenKey) switch
         {
             null => sameIssuerLogin?.UsesIdToken ?? false,
             "access" => false,
@@ -93,7 +93,7 @@ internal sealed class LoginOptions
         })
         {
             var urls = connections.FindConfiguredUrl(service) ?? session.Settings.Find($"{key}.url");
-            urls ??= connections.IsKnown(service) ? service.Address : "";
+            urls ??= connections.HasKnownUrl(service) ? service.Address : "";
             foreach (var url in urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
             {
                 using var http = ServiceConnections.Open(url, service.Option, session.Settings);

@@ -11,7 +11,7 @@ internal sealed class LoginStore(string path, TimeProvider time)
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(50);
 
-    public static LoginStore OfUser { get; } =
+    public static LoginStore ForCurrentUser { get; } =
         new(Path.Combine(UserFiles.DataFolder, "logins.json"), TimeProvider.System);
 
     private JsonSerializerOptions JsonOptions => field ??=

@@ -21,7 +21,7 @@ internal sealed record SavedLogin(
     string? Scopes,
     bool UsesIdToken)
 {
-    private static readonly TimeSpan UnknownLifetime = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan DefaultTokenLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// Identifies the login across token renewals. A new login gets a new id, so that an open broker connection never
@@ -95,6 +95,6 @@ internal sealed record SavedLogin(
             return expiresAt.Value - issuedAt.Value;
         }
 
-        return tokens.Seconds("expires_in") ?? UnknownLifetime;
+        return tokens.Seconds("expires_in") ?? DefaultTokenLifetime;
     }
 }

@@ -38,7 +38,7 @@ internal sealed partial class MirrorOptions
 
     public IEnumerable<Option> All => [.. _optionsByKey.Values, _access, _file, _set];
 
-    private KnownKeys Known => field ??= new(
+    private KnownKeys KnownSettingKeys => field ??= new(
     [
         .. _optionsByKey.Keys, "access", "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers",
         "client.id", "connect.own.url",
@@ -90,9 +90,9 @@ internal sealed partial class MirrorOptions
         // The --source-config file may be shared with other Kafka clients, so client settings that a mirror ignores
         // cause a warning only if they are given with --set.
         var keysToCheck = settings.Keys
-            .Where(name => !Known.WithoutEffect!.Has(name))
+            .Where(name => !KnownSettingKeys.WithoutEffect!.Has(name))
             .Union(Options.ParseAssignments(session.Get(_set)!).Keys);
-        return [.. wildcardWarnings, .. Known.Check(keysToCheck)];
+        return [.. wildcardWarnings, .. KnownSettingKeys.Check(keysToCheck)];
     }
 
     private static string DescribeWildcardMistake(string pattern) =>

@@ -90,7 +90,7 @@ internal static class PartitionCommands
                 new("free", entry => entry.Directory.FreeBytes is { } free ? new ByteCount(free) : null));
             foreach (var id in brokerIds)
             {
-                ThrowIfUnlisted(id, unfencedBrokers.Find(broker => broker.Id == id));
+                ThrowIfDirectoriesUnavailable(id, unfencedBrokers.Find(broker => broker.Id == id));
             }
 
             string FormatState(int broker, DirectoryFacts directory)
@@ -101,7 +101,7 @@ internal static class PartitionCommands
         }) { brokers };
     }
 
-    private static void ThrowIfUnlisted(int id, BrokerFacts? broker)
+    private static void ThrowIfDirectoriesUnavailable(int id, BrokerFacts? broker)
     {
         switch (broker)
         {

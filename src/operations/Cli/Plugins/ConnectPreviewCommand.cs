@@ -8,7 +8,7 @@ namespace Milena.Cli.Plugins;
 /// <summary>Validates a connector's configuration, and prints sample records of a source connector.</summary>
 public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host)
 {
-    private const string Count = "--count";
+    private const string CountOption = "--count";
     private const int DefaultCount = 10;
 
     /// <summary>How long to wait for each record. An external server may need some time for the first.</summary>
@@ -33,7 +33,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = ParseArguments(arguments, Count);
+        var options = ParseArguments(arguments, CountOption);
         var count = ReadCount(options);
         var file = options.TheWord("FILE");
         var (settings, name) = ConnectorFile.Read(file, terminal.Errors.WriteLine);
@@ -67,14 +67,14 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
 
     private static int ReadCount(Arguments options)
     {
-        if (options.Find(Count) is not { } text)
+        if (options.Find(CountOption) is not { } text)
         {
             return DefaultCount;
         }
 
         if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count <= 0)
         {
-            throw new CommandException($"'{text}' is no value for {Count}: it takes a whole number from 1 on.");
+            throw new CommandException($"'{text}' is no value for {CountOption}: it takes a whole number from 1 on.");
         }
 
         return count;

@@ -5,8 +5,8 @@ namespace Milena.Cli.Plugins;
 /// <summary>Lists packages with plug-ins.</summary>
 public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
 {
-    private const string Type = "--type";
-    private const string Support = "--support";
+    private const string TypeOption = "--type";
+    private const string SupportOption = "--support";
     private const string BuiltIn = "built-in";
     private const string Community = "community";
 
@@ -27,9 +27,9 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = ParseArguments(arguments, Type, Support, Source, ClusterPackages.Option);
-        var kind = ReadChoice(options, Type, PluginPackage.AllKinds);
-        var support = ReadChoice(options, Support, [BuiltIn, Community]);
+        var options = ParseArguments(arguments, TypeOption, SupportOption, Source, ClusterPackages.Option);
+        var kind = ReadChoice(options, TypeOption, PluginPackage.AllKinds);
+        var support = ReadChoice(options, SupportOption, [BuiltIn, Community]);
         List<PluginPackage> found = [];
         var hasProblems = false;
         using var cluster = ClusterPackages.Open(options, terminal);

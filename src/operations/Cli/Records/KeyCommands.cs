@@ -45,7 +45,7 @@ internal static class KeyCommands
             var keys = new TopicReader(session.Client, schemas).Keys;
             var keyBytes = await key.EncodeKeyAsync(session, schemas).ConfigureAwait(false);
             var keyFormat = session.Get(key.Format);
-            var keyHasSchema = keyFormat is ProduceCommand.BySchema or ProduceCommand.AsShown;
+            var keyHasSchema = keyFormat is ProduceCommand.SchemaFormatName or ProduceCommand.ShownFormatName;
             var query = new RecordQuery(session.Get(key.Topic))
             {
                 KeyFormat = keyHasSchema ? PartFormat.Automatic : RecordOptions.ParseFormat(keyFormat),

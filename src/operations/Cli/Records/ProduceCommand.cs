@@ -11,11 +11,11 @@ namespace Milena.Cli.Records;
 /// <summary><c>milena produce</c>: writes records that are typed or read from a file.</summary>
 internal static class ProduceCommand
 {
-    public const string BySchema = "schema";
-    public const string AsShown = "shown";
+    public const string SchemaFormatName = "schema";
+    public const string ShownFormatName = "shown";
 
     public static readonly string[] Formats =
-        ["text", "json", "integer", "decimal", "hex", "base64", BySchema, AsShown];
+        ["text", "json", "integer", "decimal", "hex", "base64", SchemaFormatName, ShownFormatName];
 
     public static Command Create()
     {
@@ -50,8 +50,8 @@ internal static class ProduceCommand
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format(
             "--value-format",
-            $"what values are; {BySchema} is JSON that becomes data of the newest schema of the topic, in Avro's or Protobuf's own JSON; "
-                + $"{AsShown} is the same in the form that consume writes, with dates, decimals and Base64",
+            $"what values are; {SchemaFormatName} is JSON that becomes data of the newest schema of the topic, in Avro's or Protobuf's own JSON; "
+                + $"{ShownFormatName} is the same in the form that consume writes, with dates, decimals and Base64",
             Formats);
         var registry = RecordOptions.Registry();
         return new ClusterCommand("produce", "write records to a topic", async session =>
@@ -107,7 +107,7 @@ internal static class ProduceCommand
             {
                 // Validate a whole file before sending anything, so that the user can fix an error and run the command
                 // again without producing duplicates.
-                if (input is { CanRepeat: true })
+                if (input is { CanReread: true })
                 {
                     foreach (var _ in EncodeRecords())
                     {
@@ -122,7 +122,7 @@ internal static class ProduceCommand
                         writer.SendAsync(
                             name, keyBytes, valueBytes, recordHeaders, session.Get(partition), session.Stopped))
                         .ConfigureAwait(false);
-                    if (sent.Refused is not null)
+                    if (sent.FirstRejection is not null)
                     {
                         break;
                     }
@@ -148,14 +148,14 @@ internal static class ProduceCommand
             {
                 var message = isSingleRecord
                     ? inputError
-                    : $"Line {line}: {inputError} {DescribeWrittenRecords(sent.Written, "before")}";
+                    : $"Line {line}: {inputError} {DescribeWrittenRecords(sent.WrittenCount, "before")}";
                 throw new CommandException(message);
             }
 
             session.Output.WriteResult(
-                $"Wrote {ErrorText.Count(sent.Written, "record")} to '{name}'.",
+                $"Wrote {ErrorText.Count(sent.WrittenCount, "record")} to '{name}'.",
                 ("topic", name),
-                ("records", sent.Written));
+                ("records", sent.WrittenCount));
         }) { topic, value, file, key, separator, delete, headers, partition, keyFormat, valueFormat, registry };
     }
 
@@ -188,7 +188,7 @@ internal static class ProduceCommand
 
     private static void ThrowIfRejected(SentRecords sent, bool isSingleRecord)
     {
-        if (sent.Refused is not { } rejected)
+        if (sent.FirstRejection is not { } rejected)
         {
             return;
         }
@@ -199,10 +199,10 @@ internal static class ProduceCommand
             throw new CommandException(reason, ExitCodes.Failure);
         }
 
-        var message = $"Line {rejected.Line}: {reason} {DescribeWrittenRecords(sent.WrittenBefore, "before")}";
-        if (sent.Written > sent.WrittenBefore)
+        var message = $"Line {rejected.Line}: {reason} {DescribeWrittenRecords(sent.WrittenBeforeRejection, "before")}";
+        if (sent.WrittenCount > sent.WrittenBeforeRejection)
         {
-            message += $" {DescribeWrittenRecords(sent.Written - sent.WrittenBefore, "behind")}";
+            message += $" {DescribeWrittenRecords(sent.WrittenCount - sent.WrittenBeforeRejection, "behind")}";
         }
 
         throw new CommandException(message, ExitCodes.Failure);
@@ -223,7 +223,7 @@ internal static class ProduceCommand
     public static async Task<Func<string, byte[]>> CreateEncoderAsync(
         RecordWriter writer, string topic, bool isKey, string? format, CancellationToken cancellation)
     {
-        if (format is not (BySchema or AsShown))
+        if (format is not (SchemaFormatName or ShownFormatName))
         {
             return text => RecordWriter.Encode(text, RecordOptions.ParseFormat(format));
         }
@@ -239,7 +239,7 @@ internal static class ProduceCommand
                     ExitCodes.Failure);
             }
 
-            return text => RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema, isShown: format == AsShown);
+            return text => RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema, isShown: format == ShownFormatName);
         }
         catch (RegistryException e)
         {

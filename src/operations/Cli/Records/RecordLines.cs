@@ -38,18 +38,18 @@ internal sealed class RecordLines : IDisposable
             terminal.Errors.WriteLine($"Type a value and Enter for each record, and {endKeys} at the end.");
         }
 
-        _startPosition = CanRepeat ? _stream!.Position : 0;
+        _startPosition = CanReread ? _stream!.Position : 0;
     }
 
     /// <summary>Whether <see cref="Read"/> may be called again.</summary>
-    public bool CanRepeat => _stream is { CanSeek: true };
+    public bool CanReread => _stream is { CanSeek: true };
 
     /// <exception cref="EncodingException">
     /// A line has invalid bytes. No code page is guessed, because the bytes may be binary data.
     /// </exception>
     public IEnumerable<string?> Read()
     {
-        if (CanRepeat)
+        if (CanReread)
         {
             _stream!.Position = _startPosition;
         }

@@ -13,13 +13,13 @@ internal sealed class SentRecords
     private readonly Queue<(long Line, Task<RecordPosition> Writing)> _pending = new();
 
     /// <summary>How many records the cluster has acknowledged.</summary>
-    public long Written { get; private set; }
+    public long WrittenCount { get; private set; }
 
     /// <summary>The first refused record; null while there is none.</summary>
-    public (long Line, ClientException Reason)? Refused { get; private set; }
+    public (long Line, ClientException Reason)? FirstRejection { get; private set; }
 
-    /// <summary>How many records came before <see cref="Refused"/>. All of them were written.</summary>
-    public long WrittenBefore { get; private set; }
+    /// <summary>How many records came before <see cref="FirstRejection"/>. All of them were written.</summary>
+    public long WrittenBeforeRejection { get; private set; }
 
     public async ValueTask AddAsync(long line, Task<RecordPosition> writing)
     {
@@ -47,14 +47,14 @@ internal sealed class SentRecords
         try
         {
             await writing.ConfigureAwait(false);
-            Written++;
+            WrittenCount++;
         }
         catch (ClientException e)
         {
-            if (Refused is null)
+            if (FirstRejection is null)
             {
-                Refused = (line, e);
-                WrittenBefore = Written;
+                FirstRejection = (line, e);
+                WrittenBeforeRejection = WrittenCount;
             }
         }
     }

@@ -90,13 +90,13 @@ internal static class ResourceCommands
                 foreach (var kind in kinds)
                 {
                     var service = FindServiceForSection(kind);
-                    var isOptional = service is not null && !session.Has(only) && !connections.IsNamed(service);
+                    var isOptional = service is not null && !session.Has(only) && !connections.HasConfiguredUrl(service);
                     try
                     {
                         set = await connections.Servers.ExportAsync(kind, set, secrets, note => session.Warn([note]));
                     }
                     catch (Exception e)
-                        when (isOptional && (!connections.IsKnown(service!) || ServiceConnections.IsUnreachable(e)))
+                        when (isOptional && (!connections.HasKnownUrl(service!) || ServiceConnections.IsUnreachable(e)))
                     {
                         session.Warn(
                             [$"The section '{kind}' is left out. Name the {service!.Name} with {service.Option} URL."]);

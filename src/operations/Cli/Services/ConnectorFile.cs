@@ -14,7 +14,7 @@ internal static class ConnectorFile
 {
     private const string InitialState = "initial_state";
 
-    private static readonly JsonDocumentOptions Lenient = new()
+    private static readonly JsonDocumentOptions LenientJsonOptions = new()
     {
         AllowTrailingCommas = true,
         CommentHandling = JsonCommentHandling.Skip,
@@ -67,7 +67,7 @@ internal static class ConnectorFile
     {
         try
         {
-            using var document = JsonDocument.Parse(text, Lenient);
+            using var document = JsonDocument.Parse(text, LenientJsonOptions);
             if (document.RootElement.ValueKind != JsonValueKind.Object)
             {
                 throw new FormatException("It holds no object.");
@@ -89,10 +89,10 @@ internal static class ConnectorFile
             {
                 if (settings.ContainsKey(setting.Name))
                 {
-                    warn($"The setting '{KnownKeys.Shown(setting.Name)}' is given twice. The last value counts.");
+                    warn($"The setting '{KnownKeys.FormatKeyForDisplay(setting.Name)}' is given twice. The last value counts.");
                 }
 
-                settings[setting.Name] = JsonNode.Parse(setting.Value.GetRawText(), documentOptions: Lenient);
+                settings[setting.Name] = JsonNode.Parse(setting.Value.GetRawText(), documentOptions: LenientJsonOptions);
             }
 
             return (settings, ReadWrapperMember("name"),

@@ -44,7 +44,7 @@ internal sealed class ServiceClient : IDisposable
         _http = ServiceHttp.Open(address, settings ?? ClientSettings.None);
         _http.Timeout = timeout ?? Timeout;
         LogsIn = _http.DefaultRequestHeaders.Authorization is not null
-            || LoginStore.OfUser.Find(address) is not null
+            || LoginStore.ForCurrentUser.Find(address) is not null
             || HasClientCertificate(address, settings);
         // Remove the credentials, because error messages print the address.
         _address = new UriBuilder(address) { UserName = "", Password = "" }.Uri;

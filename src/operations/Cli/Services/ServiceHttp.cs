@@ -47,12 +47,12 @@ internal static class ServiceHttp
     {
         var stores = hasTls ? settings.ServiceTls : null;
         // Skip the saved login: its token would override the user identified by the client certificate.
-        if (stores?.Current.Identity is not null && !settings.AsksForLogin)
+        if (stores?.Current.Identity is not null && !settings.NeedsSavedLogin)
         {
             return new Handler(stores);
         }
 
-        return new LoginHandler(LoginStore.OfUser, new Handler(stores));
+        return new LoginHandler(LoginStore.ForCurrentUser, new Handler(stores));
     }
 
     /// <summary>Rewrites connection errors into messages that say what to do.</summary>

@@ -58,14 +58,14 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
 
     public string? FindConfiguredUrl(Service service) => findUrl(service);
 
-    public bool IsNamed(Service service) => findUrl(service) is not null;
+    public bool HasConfiguredUrl(Service service) => findUrl(service) is not null;
 
     /// <summary>
     /// Whether the service has a configured URL or a usable default. The default URL applies only with the default
     /// brokers, because otherwise it would point to a service of a different cluster.
     /// </summary>
-    public bool IsKnown(Service service) =>
-        IsNamed(service) || session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092";
+    public bool HasKnownUrl(Service service) =>
+        HasConfiguredUrl(service) || session.Server is SharedOptions.DefaultServer or "127.0.0.1:9092";
 
     /// <exception cref="CommandException">The address is not known, or is no URL.</exception>
     public HttpClient GetOrOpenClient(Service service)
@@ -74,7 +74,7 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
         {
             if (!_clients.TryGetValue(service, out var http))
             {
-                if (!IsKnown(service))
+                if (!HasKnownUrl(service))
                 {
                     throw new CommandException($"Name the {service.Name} of this cluster with {service.Option} URL.");
                 }

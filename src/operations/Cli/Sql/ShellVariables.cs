@@ -41,7 +41,7 @@ internal sealed class ShellVariables
             {
                 AppendAndScan(statement[start..(end + 1)]);
             }
-            else if (scanner.Place == SqlRegion.Text)
+            else if (scanner.Region == SqlRegion.Text)
             {
                 // Inside a string literal, double the value's quotes, which would otherwise end the literal.
                 AppendAndScan(value.Replace("'", "''", StringComparison.Ordinal));

@@ -68,7 +68,7 @@ internal sealed partial class SqlShell : IDisposable
     /// <exception cref="CommandException">A setting is not understood.</exception>
     internal static HttpClient Open(string server, ClientSettings settings)
     {
-        var address = Connection.AddressOf(server);
+        var address = Connection.ParseServerAddress(server);
         var addressWithLogin = address;
         if (Uri.TryCreate(server, UriKind.Absolute, out var typedAddress) && typedAddress.Scheme == address.Scheme)
         {

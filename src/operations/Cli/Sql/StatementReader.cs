@@ -39,7 +39,7 @@ internal static class StatementReader
                     pending = new StringBuilder();
                     scanner = new SqlScanner();
                 }
-                else if (scanner is { Last: '\0', Place: SqlRegion.Code })
+                else if (scanner is { LastSignificantChar: '\0', Region: SqlRegion.Code })
                 {
                     // So far there were only blanks and comments.
                     pending.Clear();
@@ -57,7 +57,7 @@ internal static class StatementReader
 
         // An unterminated block comment may have swallowed later statements. Return it as a statement, so that the
         // server reports the error.
-        if (scanner.Last != '\0' || scanner.Place == SqlRegion.BlockComment)
+        if (scanner.LastSignificantChar != '\0' || scanner.Region == SqlRegion.BlockComment)
         {
             yield return (pending.ToString().Trim(), start);
         }
@@ -72,7 +72,7 @@ internal static class StatementReader
             scanner.Read(character);
         }
 
-        return scanner is { Last: ';' or '\0', Place: SqlRegion.Code or SqlRegion.LineComment }
+        return scanner is { LastSignificantChar: ';' or '\0', Region: SqlRegion.Code or SqlRegion.LineComment }
             || ShellCommands.IsShellCommand(text);
     }
 }

@@ -17,9 +17,9 @@ internal sealed class TextTable
     private const int MarginsWidth = 2;
 
     private readonly IReadOnlyList<string> _headers;
-    private readonly IReadOnlyList<bool> _areNumbers;
+    private readonly IReadOnlyList<bool> _isNumericColumn;
     private readonly int[] _widths;
-    private readonly bool _wraps;
+    private readonly bool _wrapsLongValues;
 
     /// <param name="areNumbers">Which columns are right-aligned.</param>
     /// <param name="sample">Rows whose values should fit.</param>
@@ -35,8 +35,8 @@ internal sealed class TextTable
         TableSettings settings)
     {
         _headers = headers;
-        _areNumbers = areNumbers;
-        _wraps = settings.Wraps;
+        _isNumericColumn = areNumbers;
+        _wrapsLongValues = settings.Wraps;
         _widths = [.. headers.Select((header, column) => MeasureColumn(header, sample, column))];
         if (settings.ColumnWidth > 0)
         {
@@ -64,7 +64,7 @@ internal sealed class TextTable
     private string FormatRow(IReadOnlyList<string> values, bool isHead)
     {
         var cells = values.Select((value, column) => WrapText(SafeText.Line(value), _widths[column])).ToArray();
-        var lines = _wraps || isHead ? cells.Max(cell => cell.Count) : 1;
+        var lines = _wrapsLongValues || isHead ? cells.Max(cell => cell.Count) : 1;
         var text = new StringBuilder();
         for (var line = 0; line < lines; line++)
         {
@@ -83,7 +83,7 @@ internal sealed class TextTable
                     text.Append(Separator);
                 }
 
-                if (_areNumbers[column])
+                if (_isNumericColumn[column])
                 {
                     text.Append(blanks).Append(part);
                 }

@@ -28,13 +28,13 @@ internal readonly record struct ByteCount(long Value)
 internal static class Cell
 {
     /// <summary>The placeholder for a null or empty value.</summary>
-    private const string None = "-";
+    private const string EmptyPlaceholder = "-";
 
     public static bool IsNumber(object? value) => value is int or long or short or double or ByteCount;
 
     public static string FormatText(object? value) => value switch
     {
-        null or "" => None,
+        null or "" => EmptyPlaceholder,
         string text => SafeText.Line(text),
         true => "yes",
         false => "no",
@@ -107,6 +107,6 @@ internal static class Cell
     private static string FormatList(IEnumerable values)
     {
         var list = string.Join(',', values.Cast<object?>().Select(FormatText));
-        return list.Length > 0 ? list : None;
+        return list.Length > 0 ? list : EmptyPlaceholder;
     }
 }

@@ -18,7 +18,7 @@ internal interface ITable
 /// <inheritdoc cref="ITable"/>
 internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<T>> columns) : ITable
 {
-    private const string Gap = "  ";
+    private const string ColumnSeparator = "  ";
 
     public bool IsEmpty => !rows.Any();
 
@@ -87,7 +87,7 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
         {
             if (i > 0)
             {
-                line.Append(Gap);
+                line.Append(ColumnSeparator);
             }
 
             var padding = widths[i] - TextWidth.Of(cells[i]);

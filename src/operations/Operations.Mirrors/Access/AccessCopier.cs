@@ -82,9 +82,9 @@ internal sealed class AccessCopier : IMirrorCopier
         var ledger =
             new Ledger<AclRule>(context, "rule", GetKeyParts, ToLedgerValues(sourceRules), ToLedgerValues(localRules));
         var topics = await localAdmin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
-        var guard = new RuleGuard(sourceRules, localRules, ledger.MadeHere, allowsWithoutAcl)
+        var guard = new RuleGuard(sourceRules, localRules, ledger.CreatedLocally, allowsWithoutAcl)
         {
-            OwnTopics =
+            LocalTopics =
             [
                 .. topics.Where(topic => !context.Topics.Any(mirrored => mirrored.Id == topic.Id))
                     .Select(topic => topic.Name),
@@ -150,7 +150,7 @@ internal sealed class AccessCopier : IMirrorCopier
     }
 
     private static MirrorNote? FindObjection(RuleGuard guard, LedgerChange<AclRule> change) =>
-        change.Value is null ? guard.WhyToKeep(change.Key) : guard.WhyNotToAdd(change.Key);
+        change.Value is null ? guard.FindObjectionToDeleting(change.Key) : guard.FindObjectionToAdding(change.Key);
 
     /// <summary>Whether a change deletes an ACL that denies, or adds one that allows.</summary>
     private static bool GrantsPermissions(LedgerChange<AclRule> change)

@@ -19,7 +19,7 @@ internal sealed class RuleGuard(
     private readonly HashSet<AclRule> _source = [.. source];
 
     /// <summary>The topics of this cluster that do not come from the source.</summary>
-    public HashSet<string> OwnTopics { get; init; } = [];
+    public HashSet<string> LocalTopics { get; init; } = [];
 
     public HashSet<string> MirroredTopics { get; init; } = [];
 
@@ -37,7 +37,7 @@ internal sealed class RuleGuard(
     };
 
     /// <returns>Null if a rule of the source may be added here.</returns>
-    public MirrorNote? WhyNotToAdd(AclRule rule)
+    public MirrorNote? FindObjectionToAdding(AclRule rule)
     {
         var reason = rule switch
         {
@@ -52,7 +52,7 @@ internal sealed class RuleGuard(
             _ when IsForTopicIn(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
             _ when DeniesAllWriters(rule) =>
                 "it shuts all writers out of the source, and here they must be let in after the cutover",
-            { Permission: AclPermission.Allow } when IsForTopicIn(rule, OwnTopics) =>
+            { Permission: AclPermission.Allow } when IsForTopicIn(rule, LocalTopics) =>
                 "this cluster has a topic of its own with this name",
             { Permission: AclPermission.Allow } when IsForServiceTopic(rule) =>
                 "a topic of this name would belong to this cluster's own services",
@@ -74,7 +74,7 @@ internal sealed class RuleGuard(
     }
 
     /// <returns>Null if a copied rule that the source no longer has may be deleted here.</returns>
-    public MirrorNote? WhyToKeep(AclRule rule)
+    public MirrorNote? FindObjectionToDeleting(AclRule rule)
     {
         var reason = rule switch
         {
@@ -108,7 +108,7 @@ internal sealed class RuleGuard(
             return null;
         }
 
-        var example = OwnTopics
+        var example = LocalTopics
             .Where(topic => !topic.StartsWith("__", StringComparison.Ordinal) && MatchesResource(rule, topic))
             .Min(StringComparer.Ordinal);
         if (example is null)

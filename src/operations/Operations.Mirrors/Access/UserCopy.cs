@@ -26,7 +26,7 @@ internal static class UserCopy
         var local = await ReadScramKeysAsync(localAdmin, cancellation).ConfigureAwait(false);
         var ledger = new Ledger<(string User, ScramMechanism Mechanism)>(
             context, "user", key => [key.User, $"{key.Mechanism:D}"], ToLedgerValues(source), ToLedgerValues(local));
-        var usersWithLocalPassword = ledger.MadeHere.Select(key => key.User).ToHashSet();
+        var usersWithLocalPassword = ledger.CreatedLocally.Select(key => key.User).ToHashSet();
         var changesByIsBlocked = ledger.Changes.ToLookup(IsBlocked);
         var rejected = await ledger.ApplyAsync([.. changesByIsBlocked[false]], ApplyChangeAsync, cancellation)
             .ConfigureAwait(false);

@@ -22,7 +22,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 
     private double CutoverAgeMs => (round.Context.Time.GetUtcNow() - topic.SwitchedAt).TotalMilliseconds;
 
-    public string? OfTopic
+    public string? DeletedTopicError
     {
         get
         {
@@ -31,7 +31,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
         }
     }
 
-    public string? OfTimestamps
+    public string? TimestampTypeError
     {
         get
         {
@@ -48,11 +48,11 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     /// The error to report for compacted offsets once tombstones may have expired. Without the tombstone, the source
     /// would keep a key that was deleted locally.
     /// </summary>
-    public string? OfGaps
+    public string? CompactionGapError
     {
         get
         {
-            var tombstoneRetentionMs = round.Own.FindLimit(Name, ClusterSide.DeleteRetention);
+            var tombstoneRetentionMs = round.Local.FindLimit(Name, ClusterSide.DeleteRetention);
             if (tombstoneRetentionMs is null || CutoverAgeMs < tombstoneRetentionMs)
             {
                 return null;
@@ -64,9 +64,9 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     }
 
     /// <summary>Whether all pending batches must be scanned to know if the source can take them.</summary>
-    public bool NeedsSurvey => round.Own.HasPolicy(Name, "compact")
+    public bool NeedsSurvey => round.Local.HasPolicy(Name, "compact")
         || round.Source.FindLimit(Name, ClusterSide.MaxMessageBytes)
-            < round.Own.FindLimit(Name, ClusterSide.MaxMessageBytes);
+            < round.Local.FindLimit(Name, ClusterSide.MaxMessageBytes);
 
     public string? CheckSurvey(TopicPartition partition, (long Missing, int LargestBytes) survey)
     {
@@ -75,7 +75,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
             return $"{partition}: compaction has removed {survey.Missing} records that the source lacks; {MaxGaps} is the limit.";
         }
 
-        if (survey.Missing > 0 && OfGaps is { } gapBlocker)
+        if (survey.Missing > 0 && CompactionGapError is { } gapBlocker)
         {
             return gapBlocker;
         }
@@ -91,7 +91,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     /// <param name="next">The first offset that the source lacks.</param>
     public string? CheckRetention(TopicPartition partition, long next)
     {
-        var start = round.Own.GetStartOffset(partition);
+        var start = round.Local.GetStartOffset(partition);
         if (start <= next)
         {
             return null;
@@ -104,8 +104,8 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
     public MirrorNote? PredictBlockers()
     {
         const int DateMarginMs = 1000;
-        var deletes = round.Own.HasPolicy(Name, "delete");
-        var compacts = round.Own.HasPolicy(Name, "compact");
+        var deletes = round.Local.HasPolicy(Name, "delete");
+        var compacts = round.Local.HasPolicy(Name, "compact");
         var (cause, limitMs) = FindEarliestTimeLimit(deletes, compacts);
         List<string> causes = [];
 
@@ -116,7 +116,7 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
             causes.Add($"by {cause} from {topic.SwitchedAt.AddMilliseconds(limitMs.Value):u} on");
         }
 
-        if (deletes && round.Own.FindLimit(Name, ClusterSide.RetentionBytes) is { } bytes)
+        if (deletes && round.Local.FindLimit(Name, ClusterSide.RetentionBytes) is { } bytes)
         {
             causes.Add($"when a partition exceeds {bytes} bytes");
         }
@@ -139,8 +139,8 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 
     private (string Cause, long? LimitMs) FindEarliestTimeLimit(bool deletes, bool compacts)
     {
-        var retentionMs = deletes ? round.Own.FindLimit(Name, ClusterSide.RetentionTime) : null;
-        var tombstoneRetentionMs = compacts ? round.Own.FindLimit(Name, ClusterSide.DeleteRetention) : null;
+        var retentionMs = deletes ? round.Local.FindLimit(Name, ClusterSide.RetentionTime) : null;
+        var tombstoneRetentionMs = compacts ? round.Local.FindLimit(Name, ClusterSide.DeleteRetention) : null;
         if ((tombstoneRetentionMs ?? long.MaxValue) < (retentionMs ?? long.MaxValue))
         {
             return ("compaction", tombstoneRetentionMs);

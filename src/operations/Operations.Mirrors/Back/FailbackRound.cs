@@ -22,12 +22,12 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
 
     public ClusterSide Source => source;
 
-    public ClusterSide Own => own;
+    public ClusterSide Local => own;
 
     public bool HasEpochs => hasEpochs;
 
     /// <summary>Whether the round's time is used up, so that remaining partitions should wait for the next.</summary>
-    public bool IsOver => context.Time.GetElapsedTime(_startedAt) > MaxDuration;
+    public bool IsExpired => context.Time.GetElapsedTime(_startedAt) > MaxDuration;
 
     public static async Task<FailbackRound> BeginAsync(
         MirrorContext context, List<string> topics, CancellationToken cancellation)

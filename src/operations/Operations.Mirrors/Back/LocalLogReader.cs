@@ -82,7 +82,7 @@ internal sealed class LocalLogReader(PartitionLink link, long start, long stable
         {
             if (batch.Header.RecordCount > 0)
             {
-                _unpacked.AddRange(RecordRuns.Of(batch).Select(run => run with { IsAborted = batch.IsAborted }));
+                _unpacked.AddRange(RecordRuns.Split(batch).Select(run => run with { IsAborted = batch.IsAborted }));
                 return true;
             }
         }

@@ -9,7 +9,7 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
     private TimeSpan _throttledUntil;
 
     /// <summary>The time to wait before sending again to stay within the limit; zero or negative for none.</summary>
-    public TimeSpan Debt
+    public TimeSpan ThrottleTime
     {
         get
         {
@@ -61,7 +61,7 @@ internal sealed class Pace(ByteRate rate, TimeProvider time)
     public TimeProvider Time => time;
 
     /// <summary>Whether the source's log has been free of another supervisor's writes for a while.</summary>
-    public bool IsAlone => time.GetElapsedTime(_otherSupervisorSeenAt) >= QuietPeriod;
+    public bool IsOnlySupervisor => time.GetElapsedTime(_otherSupervisorSeenAt) >= QuietPeriod;
 
     public void BeginTurn() => _turnStartedAt = time.GetTimestamp();
 
@@ -79,7 +79,7 @@ internal sealed class Pace(ByteRate rate, TimeProvider time)
             return elapsed < MaxTurnInTransaction;
         }
 
-        var throttleTime = rate.Debt;
+        var throttleTime = rate.ThrottleTime;
         if (elapsed >= MaxTurn || elapsed + throttleTime >= MaxTurn)
         {
             return false;

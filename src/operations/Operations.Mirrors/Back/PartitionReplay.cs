@@ -25,10 +25,10 @@ internal sealed class PartitionReplay(
     private static readonly TimeSpan BusyPause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Cached producers without an open transaction. Cleared when anyone else writes to the source.</summary>
-    private readonly Dictionary<Slot, Writer> _idle = [];
+    private readonly Dictionary<Slot, Writer> _idleWriters = [];
 
     /// <summary>The producer of the last accepted batch. The source is sure to know this producer's sequence.</summary>
-    private long? _lastWriter;
+    private long? _lastProducerId;
 
     /// <summary>Writes up to an offset, or until the turn is over.</summary>
     /// <exception cref="MirrorRejectedException">The records cannot get the same offsets in the source.</exception>
@@ -36,11 +36,11 @@ internal sealed class PartitionReplay(
     public async Task RunAsync(long end, CancellationToken cancellation)
     {
         await AdvanceTailAsync(TimeSpan.Zero, expectedOffsets: 0, cancellation);
-        while (tail.Next < end && await pace.MayProceedAsync(tail.HasOpenTransaction, cancellation)
-            && await own.ReadBatchFromAsync(tail.Next, cancellation) is { } batch)
+        while (tail.NextOffset < end && await pace.MayProceedAsync(tail.HasOpenTransaction, cancellation)
+            && await own.ReadBatchFromAsync(tail.NextOffset, cancellation) is { } batch)
         {
-            var isGap = batch.Header.BaseOffset > tail.Next;
-            if ((isGap || batch.Header.IsTransactional) && !transactions.HasEpochs && !pace.IsAlone)
+            var isGap = batch.Header.BaseOffset > tail.NextOffset;
+            if ((isGap || batch.Header.IsTransactional) && !transactions.HasEpochs && !pace.IsOnlySupervisor)
             {
                 // Without per-transaction epochs, the source could apply another supervisor's delayed request to the
                 // next transaction with the same transactional id. Wait until the other supervisor has stopped.
@@ -56,7 +56,7 @@ internal sealed class PartitionReplay(
                 }
                 else if (batch.Header.IsControl)
                 {
-                    await WriteMarkerAsync(tail.WriterFor(batch.Header.ProducerId, commits), commits, cancellation);
+                    await WriteMarkerAsync(tail.FindWriterToContinue(batch.Header.ProducerId, commits), commits, cancellation);
                 }
                 else
                 {
@@ -65,7 +65,7 @@ internal sealed class PartitionReplay(
             }
             catch (ClientException e)
             {
-                _lastWriter = null;
+                _lastProducerId = null;
                 var isBusy = e.Code == ErrorCode.ConcurrentTransactions;
                 if (isBusy)
                 {
@@ -85,22 +85,22 @@ internal sealed class PartitionReplay(
     /// <returns>Whether the tail has moved.</returns>
     private async Task<bool> AdvanceTailAsync(TimeSpan wait, int expectedOffsets, CancellationToken cancellation)
     {
-        var before = tail.Next;
+        var before = tail.NextOffset;
         await check.FollowAsync(wait, cancellation);
-        if (tail.Next != before + expectedOffsets)
+        if (tail.NextOffset != before + expectedOffsets)
         {
-            _idle.Clear();
+            _idleWriters.Clear();
             pace.OnOtherSupervisor();
         }
 
-        return tail.Next != before;
+        return tail.NextOffset != before;
     }
 
     /// <returns>Null if another supervisor has written to the source in the meantime.</returns>
     private async Task<Writer?> AcquireFreeWriterAsync(bool commits, CancellationToken cancellation)
     {
-        var slot = tail.FreeSlot(commits);
-        if (_idle.Remove(slot, out var writer))
+        var slot = tail.FindFreeSlot(commits);
+        if (_idleWriters.Remove(slot, out var writer))
         {
             return writer;
         }
@@ -136,13 +136,13 @@ internal sealed class PartitionReplay(
             await transactions.AddAsync(writer, cancellation);
         }
 
-        var offset = tail.Next;
+        var offset = tail.NextOffset;
         var next = await transactions.EndAsync(writer, commits, cancellation);
         await AdvanceTailAsync(MarkerWait, expectedOffsets: 1, cancellation);
-        _lastWriter = null;
-        if (tail.Next == offset + 1)
+        _lastProducerId = null;
+        if (tail.NextOffset == offset + 1)
         {
-            _idle[writer.Slot!.Value] = next;
+            _idleWriters[writer.Slot!.Value] = next;
         }
     }
 
@@ -150,10 +150,10 @@ internal sealed class PartitionReplay(
     private async Task WriteBatchesAsync(
         RecordBatchHeader first, bool commits, long end, CancellationToken cancellation)
     {
-        if (first.BaseOffset != tail.Next)
+        if (first.BaseOffset != tail.NextOffset)
         {
             throw new MirrorRejectedException(
-                $"{source.Name}: the source's log ends at offset {tail.Next}, in the middle of a batch of ours.");
+                $"{source.Name}: the source's log ends at offset {tail.NextOffset}, in the middle of a batch of ours.");
         }
 
         if (first.IsTransactional && source.IsConditionalOnly)
@@ -162,7 +162,7 @@ internal sealed class PartitionReplay(
                 $"{source.Name}: offset {first.BaseOffset} is in a transaction. Set {KeyIndexes.ConditionalOnlySetting}=false at the source.");
         }
 
-        var existingWriter = first.IsTransactional ? tail.WriterFor(first.ProducerId, commits) : tail.PlainWriter;
+        var existingWriter = first.IsTransactional ? tail.FindWriterToContinue(first.ProducerId, commits) : tail.PlainWriter;
         if ((existingWriter ?? await AcquireFreeWriterAsync(commits, cancellation)) is not { } writer)
         {
             return;
@@ -177,7 +177,7 @@ internal sealed class PartitionReplay(
         // would take its offset. So send a single batch until the source knows the producer.
         List<(RecordBatchHeader Header, byte[] Bytes)> batches = [];
         var offset = first.BaseOffset;
-        var maxBatches = _lastWriter == writer.Id ? MaxInFlight : 1;
+        var maxBatches = _lastProducerId == writer.Id ? MaxInFlight : 1;
         foreach (var (header, bytes, _) in own.GetBufferedBatches().Take(maxBatches))
         {
             var isNextDataBatch = header.BaseOffset == offset && offset < end && !header.IsControl;
@@ -212,7 +212,7 @@ internal sealed class PartitionReplay(
             pace.RecordSentBytes(bytes.Length);
         }
 
-        _lastWriter = writer.Id;
+        _lastProducerId = writer.Id;
     }
 
     private static byte[] RewriteHeader((RecordBatchHeader Header, byte[] Bytes) batch)

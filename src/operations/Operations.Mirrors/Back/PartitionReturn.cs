@@ -21,10 +21,10 @@ internal sealed class PartitionReturn(
     public TopicPartition Name => name;
 
     /// <summary>The first offset that is not known to be on the source.</summary>
-    public long Next => _tail?.Next ?? Math.Max(switchOffset, checkpoint);
+    public long NextOffset => _tail?.NextOffset ?? Math.Max(switchOffset, checkpoint);
 
     /// <summary>The offset up to which both logs are known to match, with no transaction open.</summary>
-    public long Settled => _tail?.Settled ?? Next;
+    public long VerifiedOffset => _tail?.VerifiedOffset ?? NextOffset;
 
     /// <summary>Determines how much of the local log the source already has. Writes nothing.</summary>
     /// <param name="finalEnd">The local end offset, if final. The source may have new records after it.</param>
@@ -35,14 +35,14 @@ internal sealed class PartitionReturn(
         var end = round.Source.GetEndOffset(name);
         if (round != _lastCheckedRound)
         {
-            var ownEnd = round.Own.GetEndOffset(name);
-            if (ownEnd < Next)
+            var ownEnd = round.Local.GetEndOffset(name);
+            if (ownEnd < NextOffset)
             {
                 throw new MirrorRejectedException(
-                    $"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {Next}.");
+                    $"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {NextOffset}.");
             }
 
-            if (end < Next)
+            if (end < NextOffset)
             {
                 // The source has lost records, which can be replayed again.
                 _tail = null;
@@ -58,22 +58,22 @@ internal sealed class PartitionReturn(
                 + "transaction that the cutover has aborted here.");
         }
 
-        if (start > Next && Next != finalEnd)
+        if (start > NextOffset && NextOffset != finalEnd)
         {
             throw new MirrorRejectedException(
-                $"{name}: the source has got records from offset {Next} on and deleted them, so it is unknown whether they were ours.");
+                $"{name}: the source has got records from offset {NextOffset} on and deleted them, so it is unknown whether they were ours.");
         }
 
         _tail ??= await CreateTailAsync(round, lane, cancellation);
         try
         {
-            if (end > Next && Settled != finalEnd)
+            if (end > NextOffset && VerifiedOffset != finalEnd)
             {
                 pace.OnOtherSupervisor();
                 await OpenLinks(round, lane).Check.FollowAsync(TimeSpan.Zero, cancellation);
             }
         }
-        catch (MirrorRejectedException) when (Settled == finalEnd)
+        catch (MirrorRejectedException) when (VerifiedOffset == finalEnd)
         {
             // Applications moved back to the source early. That is harmless: their records follow all local records.
         }
@@ -82,38 +82,38 @@ internal sealed class PartitionReturn(
     }
 
     /// <summary>Replays pending records to the source for one time slice.</summary>
-    public async Task FlowAsync(
+    public async Task ReplayAsync(
         FailbackRound round, int lane, FailbackBlockers obstacles, CancellationToken cancellation)
     {
-        var end = round.Own.GetEndOffset(name);
-        if (Next >= end || (round.IsOver && !_tail!.HasOpenTransaction))
+        var end = round.Local.GetEndOffset(name);
+        if (NextOffset >= end || (round.IsExpired && !_tail!.HasOpenTransaction))
         {
             return;
         }
 
         var (check, source, own, transactions) = OpenLinks(round, lane);
         pace.BeginTurn();
-        await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.OfGaps)
+        await new PartitionReplay(_tail!, check, source, own, transactions, pace, obstacles.CompactionGapError)
             .RunAsync(end, cancellation);
     }
 
     public Task<(long Missing, int LargestBytes)> SurveyAsync(
         FailbackRound round, int lane, CancellationToken cancellation) =>
-        OpenLocalLog(round, lane).SurveyAsync(Next, round.Own.GetEndOffset(name), cancellation);
+        OpenLocalLog(round, lane).SurveyAsync(NextOffset, round.Local.GetEndOffset(name), cancellation);
 
     private async Task<SourceTail> CreateTailAsync(FailbackRound round, int lane, CancellationToken cancellation)
     {
-        var tail = new SourceTail(Next);
+        var tail = new SourceTail(NextOffset);
         var source = round.Source.CreateLink(name, lane);
         var start = round.Source.GetStartOffset(name);
-        if (Next == switchOffset)
+        if (NextOffset == switchOffset)
         {
-            var first = Math.Max(start, round.Own.GetStartOffset(name));
+            var first = Math.Max(start, round.Local.GetStartOffset(name));
             await TailCheck.CompareEndsAsync(
-                source, round.Own.CreateLink(name, lane), first, Next, isForced, cancellation);
+                source, round.Local.CreateLink(name, lane), first, NextOffset, isForced, cancellation);
         }
 
-        if (Next > start && await source.FindBatchAtAsync(Next - 1, cancellation) is { } last)
+        if (NextOffset > start && await source.FindBatchAtAsync(NextOffset - 1, cancellation) is { } last)
         {
             tail.BeginAfter(last.Header);
         }
@@ -122,7 +122,7 @@ internal sealed class PartitionReturn(
     }
 
     private LocalLogReader OpenLocalLog(FailbackRound round, int lane) =>
-        new(round.Own.CreateLink(name, lane), round.Own.GetStartOffset(name), round.Own.GetEndOffset(name));
+        new(round.Local.CreateLink(name, lane), round.Local.GetStartOffset(name), round.Local.GetEndOffset(name));
 
     private (TailCheck Check, PartitionLink Source, LocalLogReader Own, SourceTransactions Transactions) OpenLinks(
         FailbackRound round, int lane)

@@ -13,7 +13,7 @@ internal static class RecordRuns
     /// codec.
     /// </summary>
     /// <exception cref="InvalidDataException">The records cannot be read.</exception>
-    public static List<StoredBatch> Of(StoredBatch batch)
+    public static List<StoredBatch> Split(StoredBatch batch)
     {
         var header = batch.Header;
         var hasAppendTime = header.TimestampType == TimestampType.LogAppendTime;

@@ -24,19 +24,19 @@ internal sealed class SourceTail(long settled)
     private long? _runStart;
 
     /// <summary>The first offset that is not known to be on the source.</summary>
-    public long Next { get; private set; } = settled;
+    public long NextOffset { get; private set; } = settled;
 
-    /// <summary>The last value of <see cref="Next"/> at which no transaction was open.</summary>
-    public long Settled { get; private set; } = settled;
+    /// <summary>The last value of <see cref="NextOffset"/> at which no transaction was open.</summary>
+    public long VerifiedOffset { get; private set; } = settled;
 
     public bool HasOpenTransaction => _openTransactions.Count > 0;
 
     /// <summary>
-    /// The producer of a batch without a transaction at <see cref="Next"/>. Its id and sequence follow from the offset,
+    /// The producer of a batch without a transaction at <see cref="NextOffset"/>. Its id and sequence follow from the offset,
     /// so the source stores the batch once, however many supervisors send it.
     /// </summary>
     public Writer PlainWriter =>
-        new(Slot: null, FirstPlainProducer + (_runStart ?? Next), Epoch: 0, ComputeSequence(Next, _runStart ?? Next));
+        new(Slot: null, FirstPlainProducer + (_runStart ?? NextOffset), Epoch: 0, ComputeSequence(NextOffset, _runStart ?? NextOffset));
 
     /// <summary>
     /// Whether a source batch is a replayed non-transactional batch that was stored at its intended offset.
@@ -48,11 +48,11 @@ internal sealed class SourceTail(long settled)
     /// <summary>
     /// The producer that replays the open transaction of one of our applications; null if none is open.
     /// </summary>
-    public Writer? WriterOf(long ownProducer) =>
+    public Writer? FindOpenWriter(long ownProducer) =>
         _openTransactions.Values.FirstOrDefault(open => open.OwnProducer == ownProducer)?.Writer;
 
     /// <summary>The lowest slot for an outcome that has no open transaction.</summary>
-    public Slot FreeSlot(bool commits) =>
+    public Slot FindFreeSlot(bool commits) =>
         Enumerable.Range(0, _openTransactions.Count + 1).Select(number => new Slot(commits, number))
             .First(slot => _openTransactions.Values.All(open => open.Writer.Slot != slot));
 
@@ -64,9 +64,9 @@ internal sealed class SourceTail(long settled)
     /// remaining batches look like a new transaction. So the next local transaction with the same outcome adopts the
     /// orphan; at the latest, the original transaction does. The outcome is correct whichever marker ends it.
     /// </remarks>
-    public Writer? WriterFor(long ownProducer, bool commits)
+    public Writer? FindWriterToContinue(long ownProducer, bool commits)
     {
-        if (WriterOf(ownProducer) is { } writer)
+        if (FindOpenWriter(ownProducer) is { } writer)
         {
             return writer;
         }
@@ -77,7 +77,7 @@ internal sealed class SourceTail(long settled)
     }
 
     /// <summary>The transaction that a producer on the source has open; null if none.</summary>
-    public OpenTransaction? OpenBy(long sourceProducer) => _openTransactions.GetValueOrDefault(sourceProducer);
+    public OpenTransaction? FindOpenTransaction(long sourceProducer) => _openTransactions.GetValueOrDefault(sourceProducer);
 
     /// <summary>An open transaction that is not one of the replay, or whose outcome is not known.</summary>
     public OpenTransaction? FindStray() =>
@@ -85,7 +85,7 @@ internal sealed class SourceTail(long settled)
             open => open is { Writer.Slot: null } or { Writer.Slot.Commits: null, OwnProducer: null });
 
     /// <summary>
-    /// Resumes after the source batch that ends at <see cref="Next"/>, which an earlier supervisor may have written.
+    /// Resumes after the source batch that ends at <see cref="NextOffset"/>, which an earlier supervisor may have written.
     /// </summary>
     public void BeginAfter(in RecordBatchHeader batch) =>
         _runStart = IsPlainReplay(batch) ? batch.ProducerId - FirstPlainProducer : null;
@@ -95,23 +95,23 @@ internal sealed class SourceTail(long settled)
     /// <param name="ownProducer">The producer id of the same records in the local log, if known.</param>
     public void Add(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
     {
-        Pass(batch, slot, ownProducer);
-        Settle();
+        AddUnverified(batch, slot, ownProducer);
+        MarkVerified();
     }
 
     /// <summary>Accepts all batches so far as part of the replay.</summary>
-    public void Settle()
+    public void MarkVerified()
     {
         if (!HasOpenTransaction)
         {
-            Settled = Next;
+            VerifiedOffset = NextOffset;
         }
     }
 
     /// <summary>
     /// Like <see cref="Add"/>, but leaves the batch unverified. Only later batches show whether another writer wrote it.
     /// </summary>
-    public void Pass(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
+    public void AddUnverified(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
     {
         if (batch.IsControl)
         {
@@ -119,7 +119,7 @@ internal sealed class SourceTail(long settled)
         }
         else if (batch.IsTransactional)
         {
-            var before = OpenBy(batch.ProducerId);
+            var before = FindOpenTransaction(batch.ProducerId);
             var writer = new Writer(
                 slot, batch.ProducerId, batch.ProducerEpoch, RecordBatchHeader.AddSequence(batch.LastSequence, 1));
             _openTransactions[batch.ProducerId] = new OpenTransaction(
@@ -127,7 +127,7 @@ internal sealed class SourceTail(long settled)
         }
 
         BeginAfter(batch);
-        Next = batch.NextOffset;
+        NextOffset = batch.NextOffset;
     }
 
     private static int ComputeSequence(long offset, long runStart) => (int)((offset - runStart) & int.MaxValue);

@@ -30,9 +30,9 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     /// <summary>The prefix of all ids, for which the mirror's user needs rights.</summary>
     public const string Prefix = "milena-back-";
 
-    private const short LastAddForClients = 3;
-    private const short LastEndWithoutEpochs = 4;
-    private const short WithEpochs = 2;
+    private const short MaxClientAddPartitionsVersion = 3;
+    private const short MaxEndTxnVersionWithoutEpochs = 4;
+    private const short MinTransactionVersionWithEpochs = 2;
 
     /// <summary>
     /// Kafka's default of <c>transaction.max.timeout.ms</c>. It is halved until the source accepts it.
@@ -50,7 +50,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         using var response = await client.Cluster.QueryAnyAsync<ApiVersionsResponse>(
             ApiKey.ApiVersions, Wire.BrokerVersions.Request(), cancellation);
         return response.Message.FinalizedFeatures.Exists(
-            feature => feature is { Name: "transaction.version", MaxVersionLevel: >= WithEpochs });
+            feature => feature is { Name: "transaction.version", MaxVersionLevel: >= MinTransactionVersionWithEpochs });
     }
 
     public string IdOf(Slot slot)
@@ -121,7 +121,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         SendToCoordinatorAsync<AddPartitionsToTxnResponse>(
             writer.Slot!.Value,
             ApiKey.AddPartitionsToTxn,
-            LastAddForClients,
+            MaxClientAddPartitionsVersion,
             new AddPartitionsToTxnRequest
             {
                 V3AndBelowTransactionalId = IdOf(writer.Slot.Value),
@@ -144,7 +144,7 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
             ProducerEpoch = writer.Epoch,
             Committed = commit,
         };
-        var maxVersion = hasEpochs ? short.MaxValue : LastEndWithoutEpochs;
+        var maxVersion = hasEpochs ? short.MaxValue : MaxEndTxnVersionWithoutEpochs;
         var response = await SendToCoordinatorAsync<EndTxnResponse>(
             slot, ApiKey.EndTxn, maxVersion, request, txnResponse => txnResponse.ErrorCode, cancellation);
         return hasEpochs ? new Writer(slot, response.ProducerId, response.ProducerEpoch, 0) : writer;

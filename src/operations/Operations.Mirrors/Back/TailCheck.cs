@@ -70,7 +70,7 @@ internal sealed class TailCheck(
         List<StoredBatch> batches;
         do
         {
-            batches = await source.FetchAsync(tail.Next, wait, cancellation);
+            batches = await source.FetchAsync(tail.NextOffset, wait, cancellation);
             foreach (var batch in batches)
             {
                 await AcceptBatchAsync(batch, cancellation);
@@ -78,14 +78,14 @@ internal sealed class TailCheck(
         }
         while (batches.Count > 0 && wait == TimeSpan.Zero);
 
-        tail.Settle();
+        tail.MarkVerified();
         RejectStrays(tail, source.Name);
     }
 
     private async Task AcceptBatchAsync(StoredBatch batch, CancellationToken cancellation)
     {
         var header = batch.Header;
-        if (header.BaseOffset < tail.Next)
+        if (header.BaseOffset < tail.NextOffset)
         {
             throw CreateForeignWriterError();
         }
@@ -100,7 +100,7 @@ internal sealed class TailCheck(
         // verified below; any other empty batch cannot.
         if (header.RecordCount == 0 && (header.IsControl || !header.HasProducerId))
         {
-            tail.Pass(header);
+            tail.AddUnverified(header);
             return;
         }
 
@@ -144,11 +144,11 @@ internal sealed class TailCheck(
 
     private void CheckMarker(StoredBatch marker, StoredBatch? localBatch)
     {
-        if (tail.OpenBy(marker.Header.ProducerId) is not { } open)
+        if (tail.FindOpenTransaction(marker.Header.ProducerId) is not { } open)
         {
             // The marker ends no open transaction, so it only fills an offset. That is valid unless the local log has
             // a record at this offset, or a marker that ends an open transaction.
-            if (localBatch is { Header: var header } && (!header.IsControl || tail.WriterOf(header.ProducerId) is not null))
+            if (localBatch is { Header: var header } && (!header.IsControl || tail.FindOpenWriter(header.ProducerId) is not null))
             {
                 throw CreateDivergenceError(
                     tail,
@@ -185,9 +185,9 @@ internal sealed class TailCheck(
     private MirrorRejectedException CreateForeignWriterError() => CreateDivergenceError(
         tail,
         source.Name,
-        $"another writer has written to the source since the cutover, at offset {tail.Next}. "
+        $"another writer has written to the source since the cutover, at offset {tail.NextOffset}. "
         + "Its records do not come here: stop it, and read them at the source.");
 
     private static MirrorRejectedException CreateDivergenceError(SourceTail tail, TopicPartition name, string reason) =>
-        new($"{name}: {reason} Both clusters agree below offset {tail.Settled}; from there on, only this one has all that was written here.");
+        new($"{name}: {reason} Both clusters agree below offset {tail.VerifiedOffset}; from there on, only this one has all that was written here.");
 }

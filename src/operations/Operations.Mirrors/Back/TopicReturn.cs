@@ -17,7 +17,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private static readonly TimeSpan CheckpointInterval = TimeSpan.FromSeconds(30);
 
     /// <summary>How long temporary errors last before an operator is warned.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TransientErrorWarningDelay = TimeSpan.FromMinutes(1);
 
     private readonly List<PartitionReturn> _partitions = [];
     private (int Epoch, long Since, TimeSpan Length) _pause;
@@ -25,7 +25,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private long? _failingSince;
 
     /// <summary>Whether all partitions passed the failback checks. No partition is replayed before that.</summary>
-    private bool _isCleared;
+    private bool _isValidated;
 
     /// <summary>The status message from the last run.</summary>
     public MirrorNote? Note { get; private set; }
@@ -48,7 +48,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         try
         {
             var blockers = new FailbackBlockers(topic, round);
-            ThrowIfBlocked(blockers.OfTopic);
+            ThrowIfBlocked(blockers.DeletedTopicError);
             AddPartitions(topic, round);
             if (isRequested)
             {
@@ -60,18 +60,18 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             }
 
             _failingSince = null;
-            if (finalEnds is null || !_isCleared)
+            if (finalEnds is null || !_isValidated)
             {
                 return false;
             }
 
             return round.Source.GetPartitionCount(topic.Name) >= finalEnds.Count
-                && _partitions.Select(partition => partition.Settled).SequenceEqual(finalEnds);
+                && _partitions.Select(partition => partition.VerifiedOffset).SequenceEqual(finalEnds);
         }
         catch (Exception e) when (IsPermanent(e))
         {
             // Validation may scan all pending records, so back off for ten times the duration of this attempt.
-            _isCleared = false;
+            _isValidated = false;
             _pause = (topic.Epoch, startedAt, WatchInterval + (10 * time.GetElapsedTime(startedAt)));
             Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isRequested);
             if (finalEnds is not null)
@@ -86,7 +86,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             if (isRequested)
             {
                 _failingSince ??= startedAt;
-                isWarning = time.GetElapsedTime(_failingSince.Value) > Timeout;
+                isWarning = time.GetElapsedTime(_failingSince.Value) > TransientErrorWarningDelay;
             }
 
             Note = new MirrorNote(topic.Name, $"Failback is delayed, and is retried. {e.Message}", isWarning);
@@ -94,7 +94,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         finally
         {
             round.Context.VerifiedEnds[topic.Id] = (topic.SwitchedAt,
-                _partitions.ConvertAll(partition => partition.Settled));
+                _partitions.ConvertAll(partition => partition.VerifiedOffset));
         }
 
         return false;
@@ -136,7 +136,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     private async Task<MirrorNote?> CheckFailbackPossibleAsync(
         MirrorTopic topic, FailbackRound round, FailbackBlockers blockers, CancellationToken cancellation)
     {
-        _isCleared = false;
+        _isValidated = false;
         try
         {
             await ForEachPartitionAsync(round, CheckPartitionAsync, cancellation);
@@ -149,13 +149,13 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
                 IsWarning: true);
         }
 
-        _partitions.ForEach(partition => ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.Next)));
+        _partitions.ForEach(partition => ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.NextOffset)));
         if (CountPendingRecords(round) == 0)
         {
             return null;
         }
 
-        if (blockers.OfTimestamps is { } timestampError)
+        if (blockers.TimestampTypeError is { } timestampError)
         {
             return new MirrorNote(topic.Name, $"Records cannot flow back. {timestampError}");
         }
@@ -164,7 +164,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 
         Task CheckPartitionAsync(PartitionReturn partition, int lane)
         {
-            if (round.Source.GetEndOffset(partition.Name) == partition.Next && !topic.IsForced)
+            if (round.Source.GetEndOffset(partition.Name) == partition.NextOffset && !topic.IsForced)
             {
                 return Task.CompletedTask;
             }
@@ -180,15 +180,15 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         IReadOnlyList<long>? finalEnds,
         CancellationToken cancellation)
     {
-        if (!_isCleared)
+        if (!_isValidated)
         {
             await ForEachPartitionAsync(round, CheckAndSurveyAsync, cancellation);
-            await Services.ForkCopy.ReturnAsync(round.Context, topic.Name, cancellation);
-            await round.Context.MarkFlowAsync(topic, cancellation);
-            _isCleared = true;
+            await Services.ForkCopy.CopyToSourceAsync(round.Context, topic.Name, cancellation);
+            await round.Context.MarkFailbackStartedAsync(topic, cancellation);
+            _isValidated = true;
         }
 
-        var before = _partitions.Sum(partition => partition.Next);
+        var before = _partitions.Sum(partition => partition.NextOffset);
         if (round.Source.GetPartitionCount(topic.Name) < _partitions.Count)
         {
             await round.Source.Admin.CreatePartitionsAsync(topic.Name, _partitions.Count, cancellation);
@@ -197,7 +197,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         await ForEachPartitionAsync(round, CheckAndReplayAsync, cancellation);
         await SaveCheckpointAsync(topic, round.Context, cancellation);
         var pendingRecords = CountPendingRecords(round);
-        IsBusy = pendingRecords > 0 && _partitions.Sum(partition => partition.Next) > before;
+        IsBusy = pendingRecords > 0 && _partitions.Sum(partition => partition.NextOffset) > before;
         return new MirrorNote(topic.Name, (pendingRecords, topic.State) switch
         {
             ( > 0, _) => $"Records flow back. The source is {pendingRecords} behind.",
@@ -211,10 +211,10 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             var index = partition.Name.Partition;
             long? finalEnd = index < finalEnds?.Count ? finalEnds[index] : null;
             await partition.CheckAsync(round, lane, finalEnd, cancellation);
-            ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.Next));
-            if (partition.Next < round.Own.GetEndOffset(partition.Name))
+            ThrowIfBlocked(blockers.CheckRetention(partition.Name, partition.NextOffset));
+            if (partition.NextOffset < round.Local.GetEndOffset(partition.Name))
             {
-                ThrowIfBlocked(blockers.OfTimestamps);
+                ThrowIfBlocked(blockers.TimestampTypeError);
             }
         }
 
@@ -234,13 +234,13 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             if (partition.Name.Partition < round.Source.GetPartitionCount(topic.Name))
             {
                 await CheckAsync(partition, lane);
-                await partition.FlowAsync(round, lane, blockers, cancellation);
+                await partition.ReplayAsync(round, lane, blockers, cancellation);
             }
         }
     }
 
     private long CountPendingRecords(FailbackRound round) =>
-        _partitions.Sum(partition => Math.Max(0, round.Own.GetEndOffset(partition.Name) - partition.Next));
+        _partitions.Sum(partition => Math.Max(0, round.Local.GetEndOffset(partition.Name) - partition.NextOffset));
 
     /// <summary>
     /// Runs the work for all partitions in random order and waits for all. Permanent errors are thrown in preference to
@@ -260,13 +260,13 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
 
     private void AddPartitions(MirrorTopic topic, FailbackRound round)
     {
-        if (round.Own.Topics[topic.Name].Id != topic.Id)
+        if (round.Local.Topics[topic.Name].Id != topic.Id)
         {
             throw new ClientException(ErrorCode.UnknownTopicId, "The topic was deleted here.");
         }
 
         var checkpoints = CheckpointsOf(topic);
-        for (var index = _partitions.Count; index < round.Own.GetPartitionCount(topic.Name); index++)
+        for (var index = _partitions.Count; index < round.Local.GetPartitionCount(topic.Name); index++)
         {
             // A checkpoint left from an earlier cutover is below the current cutover offset, so it has no effect.
             _partitions.Add(new PartitionReturn(
@@ -286,7 +286,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             return;
         }
 
-        var marks = _partitions.Select(partition => partition.Settled).Chunk(PartitionsPerMark)
+        var marks = _partitions.Select(partition => partition.VerifiedOffset).Chunk(PartitionsPerMark)
             .Select(
                 (offsets, chunk) =>
                     KeyValuePair.Create(GetCheckpointMarkName(chunk), (string?)string.Join(',', offsets)))

@@ -17,7 +17,7 @@ internal static partial class GroupOutputs
 
     /// <param name="offsets">The group's offsets at the source.</param>
     /// <returns>A predicate for missing records that may be the group's output; null if the group only reads.</returns>
-    public static Func<MissingRecords, bool>? Of(
+    public static Func<MissingRecords, bool>? CreateOutputFilter(
         MirrorSettings settings, LocalGroup here, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets)
     {
         var group = here.Id;

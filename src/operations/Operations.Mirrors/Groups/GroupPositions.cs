@@ -41,7 +41,7 @@ internal sealed class GroupPositions
         foreach (var group in groups)
         {
             var offsets = source.GetValueOrDefault(group.Id) ?? [];
-            var mayWrite = outputs is null ? GroupOutputs.Of(context.Settings, group, offsets) : _ => true;
+            var mayWrite = outputs is null ? GroupOutputs.CreateOutputFilter(context.Settings, group, offsets) : _ => true;
             if (mayWrite is null || offsets.Count == 0)
             {
                 continue;
@@ -49,7 +49,7 @@ internal sealed class GroupPositions
 
             var tracked = _groups.GetValueOrDefault(group.Id) ?? new(group.Id, group.IsShare);
             _groups[group.Id] = tracked;
-            tracked.KeepStored(group, offsets.Keys);
+            tracked.AdoptStoredOffsets(group, offsets.Keys);
             if (tracked.Positions.IsReleased(offsets))
             {
                 continue;
@@ -67,7 +67,7 @@ internal sealed class GroupPositions
             tracked.Positions.Add(
                 offsets, results.ToDictionary(missing => missing.Partition, missing => missing.Required));
             tracked.WaitsForLostRecords = results.Exists(
-                missing => missing.IsLost && tracked.Positions.Newest.ContainsKey(missing.Partition));
+                missing => missing.IsLost && tracked.Positions.NewestRequiredEnds.ContainsKey(missing.Partition));
             changed.Add((group, tracked));
         }
 
@@ -87,11 +87,11 @@ internal sealed class GroupPositions
     /// </remarks>
     public async Task WriteReleasedAsync(MirrorContext context, OffsetTransfer transfer, CancellationToken cancellation)
     {
-        var groups = _groups.Where(group => group.Value.Positions.IsPending || transfer.Ends.Count > 0).ToList();
+        var groups = _groups.Where(group => group.Value.Positions.IsPending || transfer.SealedEndOffsets.Count > 0).ToList();
         await ReleaseArrivedOffsetsAsync(context, groups.ConvertAll(group => group.Value), cancellation);
         foreach (var kind in groups.GroupBy(group => group.Value.IsShare, group => group.Key))
         {
-            foreach (var chunk in kind.Chunk(OffsetTransfer.GroupsAtOnce))
+            foreach (var chunk in kind.Chunk(OffsetTransfer.MaxGroupsPerRequest))
             {
                 await transfer.RepeatAsync(chunk, kind.Key, WriteAsync, cancellation);
             }
@@ -107,7 +107,7 @@ internal sealed class GroupPositions
         }
 
         Dictionary<TopicPartition, CommittedOffset> GetSourceOffsets(LocalGroup group) => group.Offsets
-            .Where(offset => offset.Value.SourceOffset >= 0 && transfer.LimitOf(offset.Key) is not null)
+            .Where(offset => offset.Value.SourceOffset >= 0 && transfer.FindCommonEndOffset(offset.Key) is not null)
             .ToDictionary(
                 offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata));
     }
@@ -120,7 +120,7 @@ internal sealed class GroupPositions
             return null;
         }
 
-        var results = Backlog.Describe(tracked.Positions.Newest);
+        var results = Backlog.Describe(tracked.Positions.NewestRequiredEnds);
         var text = tracked.WaitsForLostRecords
             ? $"It continues here before its last offsets at the source, because records that may be its results never arrived: {results}."
             : $"Its newest offsets are pending until records that may be its results have arrived: {results}.";
@@ -148,7 +148,7 @@ internal sealed class GroupPositions
                         .Select(index => new TopicPartition(topic, index)))
                 .ToList());
         var allRepartitions = repartitions.Values.SelectMany(partitions => partitions).ToHashSet();
-        var awaited = groups.SelectMany(group => group.Positions.Awaited).ToHashSet();
+        var awaited = groups.SelectMany(group => group.Positions.AwaitedPartitions).ToHashSet();
         var arrived = await Backlog.ReadArrivedAsync(context, awaited.Concat(allRepartitions), cancellation);
         var compacted = await CompactionGaps.FindAsync(context, arrived, cancellation);
         var starts = await PartitionOffsets.FindAsync(context.Own, allRepartitions, OffsetSpec.Earliest, cancellation);

@@ -20,7 +20,7 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
         var source = new Dictionary<(string Group, string Name), string>();
         var local = new Dictionary<(string Group, string Name), string>();
         var errors = new List<ClientException>();
-        foreach (var chunk in groups.Chunk(OffsetTransfer.GroupsAtOnce))
+        foreach (var chunk in groups.Chunk(OffsetTransfer.MaxGroupsPerRequest))
         {
             var sourceConfigs = await context.Source.Admin.DescribeConfigsAsync(chunk, cancellation: cancellation)
                 .ConfigureAwait(false);

@@ -58,7 +58,7 @@ internal static class OffsetChoice
     /// <summary>The offset to commit on the source during failback; null for none.</summary>
     /// <param name="source">Null where the group has no offset there.</param>
     /// <param name="limit">The offset up to which the source is known to have this cluster's records.</param>
-    public static long? ToReturn(MirroredOffset here, long? source, long limit)
+    public static long? ChooseFailbackOffset(MirroredOffset here, long? source, long limit)
     {
         var offset = Math.Min(here.Offset, limit);
         if (!HasMovedHere(here, long.MaxValue) || offset == source)

@@ -13,9 +13,9 @@ internal sealed class OffsetCopier : IMirrorCopier
     /// </summary>
     private static readonly TimeSpan WarningRetention = TimeSpan.FromMinutes(2);
 
-    private readonly Dictionary<(string Group, string Topic), long> _onBothSides = [];
+    private readonly Dictionary<(string Group, string Topic), long> _commitTimesOnBothSides = [];
     private readonly GroupPositions _positions = new();
-    private readonly ReturnPositions _returning = new();
+    private readonly ReturnPositions _failbackPositions = new();
 
     public string Kind => "groups";
 
@@ -33,14 +33,14 @@ internal sealed class OffsetCopier : IMirrorCopier
         }
 
         var failbackNotes =
-            await OffsetReturn.RunAsync(context, topics.FindAll(topic => topic.FlowsBack()), _returning, cancellation);
+            await OffsetReturn.RunAsync(context, topics.FindAll(topic => topic.IsFailingBack()), _failbackPositions, cancellation);
         var transfer = new OffsetTransfer(context, topics);
         var readOnBothSides = new HashSet<(string Group, string Topic)>();
         var pending = new List<MirrorNote>();
         var listed = await context.Source.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
         foreach (var (chunk, areShare) in SelectMirroredGroups(context, listed))
         {
-            var localGroups = await transfer.ReadHereAsync(chunk.Select(group => group.Id), areShare, cancellation)
+            var localGroups = await transfer.ReadLocalGroupsAsync(chunk.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false);
             var source = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation)
                 .ConfigureAwait(false);
@@ -55,10 +55,10 @@ internal sealed class OffsetCopier : IMirrorCopier
         }
 
         _positions.Retain(listed.Select(group => group.Id));
-        TrackCommitsOnBothSides(transfer.OnBothSides, context.Time);
+        TrackCommitsOnBothSides(transfer.CommittedOnBothSides, context.Time);
         return
         [
-            .. readOnBothSides.Union(_onBothSides.Keys).Order().Select(side => new MirrorNote(
+            .. readOnBothSides.Union(_commitTimesOnBothSides.Keys).Order().Select(side => new MirrorNote(
                 OffsetTransfer.SubjectOf(side.Group),
                 $"It reads {side.Topic} in both clusters, so records are processed twice. Stop it in one of them.",
                 IsWarning: true)),
@@ -136,7 +136,7 @@ internal sealed class OffsetCopier : IMirrorCopier
     /// <summary>
     /// Whether this copier handles a group. The offsets of SQL queries are copied with their statements instead.
     /// </summary>
-    internal static bool Copies(MirrorSettings settings, string group) => settings.TakesGroup(group)
+    internal static bool ShouldCopyGroup(MirrorSettings settings, string group) => settings.TakesGroup(group)
         && !(settings.SqlServiceId is { } service
             && group.StartsWith($"{GroupOutputs.SqlPrefix}{service}query_", StringComparison.Ordinal));
 
@@ -211,7 +211,7 @@ internal sealed class OffsetCopier : IMirrorCopier
 
     private static IEnumerable<(GroupListing[] Groups, bool AreShare)> SelectMirroredGroups(
         MirrorContext context, IEnumerable<GroupListing> listed) =>
-        OffsetTransfer.ChunkGroupsByKind(listed.Where(group => Copies(context.Settings, group.Id)));
+        OffsetTransfer.ChunkGroupsByKind(listed.Where(group => ShouldCopyGroup(context.Settings, group.Id)));
 
     private static IEnumerable<TopicPartition> ListPartitions(IEnumerable<MirrorTopic> topics) =>
         topics.SelectMany(
@@ -240,15 +240,15 @@ internal sealed class OffsetCopier : IMirrorCopier
 
     private void TrackCommitsOnBothSides(HashSet<(string Group, string Topic)> onBothSides, TimeProvider time)
     {
-        foreach (var (entry, _) in _onBothSides.Where(side => time.GetElapsedTime(side.Value) > WarningRetention)
+        foreach (var (entry, _) in _commitTimesOnBothSides.Where(side => time.GetElapsedTime(side.Value) > WarningRetention)
             .ToList())
         {
-            _onBothSides.Remove(entry);
+            _commitTimesOnBothSides.Remove(entry);
         }
 
         foreach (var side in onBothSides)
         {
-            _onBothSides[side] = time.GetTimestamp();
+            _commitTimesOnBothSides[side] = time.GetTimestamp();
         }
     }
 }

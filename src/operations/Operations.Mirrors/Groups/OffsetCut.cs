@@ -60,7 +60,7 @@ internal static class OffsetCut
             }
 
             // A share group with members takes new start offsets only in the topics of a forced cutover.
-            foreach (var part in offsets.GroupBy(offset => transfer.Ends.ContainsKey(offset.Key)))
+            foreach (var part in offsets.GroupBy(offset => transfer.SealedEndOffsets.ContainsKey(offset.Key)))
             {
                 groupsToRetry.AddRange(await transfer.CorrectAsync(group, part.ToDictionary(), cancellation));
             }
@@ -111,12 +111,12 @@ internal static class OffsetCut
     /// </summary>
     private static bool IsBeyondEnd(OffsetTransfer transfer, TopicPartition partition, MirroredOffset offset)
     {
-        if (transfer.LimitOf(partition) is not { } limit || offset.Offset <= limit)
+        if (transfer.FindCommonEndOffset(partition) is not { } limit || offset.Offset <= limit)
         {
             return false;
         }
 
-        if (transfer.Ends.ContainsKey(partition))
+        if (transfer.SealedEndOffsets.ContainsKey(partition))
         {
             return true;
         }

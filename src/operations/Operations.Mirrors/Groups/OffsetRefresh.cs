@@ -29,7 +29,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
     public async Task<bool> TryAsync(
         MirrorContext context, string group, bool isShare, IReadOnlyList<TopicPartition> partitions)
     {
-        if (!OffsetCopier.Copies(context.Settings, group))
+        if (!OffsetCopier.ShouldCopyGroup(context.Settings, group))
         {
             return true;
         }
@@ -89,7 +89,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         var transfer = new OffsetTransfer(context, topics);
         await transfer.RepeatAsync(
             [id], isShare, groups => OffsetCut.ApplyAsync(context, transfer, groups, cancellation), cancellation);
-        var localGroups = await transfer.ReadHereAsync([id], isShare, cancellation).ConfigureAwait(false);
+        var localGroups = await transfer.ReadLocalGroupsAsync([id], isShare, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
         var switched = topics.Where(topic => topic.State == MirrorState.Switched)
             .Select(topic => topic.Name)
@@ -115,7 +115,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         var groupsToRetry =
             await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
-        var returning = topics.Where(topic => topic.FlowsBack()).Select(topic => topic.Name).ToHashSet();
+        var returning = topics.Where(topic => topic.IsFailingBack()).Select(topic => topic.Name).ToHashSet();
         if (source.TryGetValue(id, out var sourceOffsets)
             && sourceOffsets.Any(pair => IsBeyondVerifiedRecords(pair.Key, pair.Value.Offset)))
         {
@@ -128,7 +128,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
 
         bool DependsOnSource(TopicPartition partition)
         {
-            if (transfer.LimitOf(partition) is not { } limit)
+            if (transfer.FindCommonEndOffset(partition) is not { } limit)
             {
                 return false;
             }
@@ -144,7 +144,7 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
 
         bool IsBeyondVerifiedRecords(TopicPartition partition, long sourceOffset) =>
             returning.Contains(partition.Topic)
-            && sourceOffset > transfer.LimitOf(partition)
+            && sourceOffset > transfer.FindCommonEndOffset(partition)
             && sourceOffset != localGroups[0].Offsets.GetValueOrDefault(partition)?.Offset;
 
         async Task<Dictionary<string, Dictionary<TopicPartition, CommittedOffset>>> ReadSharesAsync()

@@ -16,7 +16,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     public const string ShareType = "share";
 
     /// <summary>Bounds the size of requests.</summary>
-    public const int GroupsAtOnce = 200;
+    public const int MaxGroupsPerRequest = 200;
 
     public static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(100);
 
@@ -27,7 +27,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     /// <summary>
     /// The end offsets of topics that are sealed, and have no <see cref="MirrorTopic.SwitchOffsets"/> yet.
     /// </summary>
-    public IReadOnlyDictionary<TopicPartition, long> Ends { get; private init; } =
+    public IReadOnlyDictionary<TopicPartition, long> SealedEndOffsets { get; private init; } =
         new Dictionary<TopicPartition, long>();
 
     public List<MirrorNote> Notes { get; } = [];
@@ -36,7 +36,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     public Dictionary<string, ClientException> Errors { get; } = [];
 
     /// <summary>The groups that have committed in both clusters since the last pass, with the topic.</summary>
-    public HashSet<(string Group, string Topic)> OnBothSides { get; } = [];
+    public HashSet<(string Group, string Topic)> CommittedOnBothSides { get; } = [];
 
     public static string SubjectOf(string group) => $"group {group}";
 
@@ -49,7 +49,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             from topic in sealedTopics
             from partition in topic.Partitions
             select (new TopicPartition(topic.Name, partition.Partition), partition.EndOffset);
-        return new(context, sealedTopics.UnionBy(unforcedTopics, topic => topic.Name)) { Ends = ends.ToDictionary() };
+        return new(context, sealedTopics.UnionBy(unforcedTopics, topic => topic.Name)) { SealedEndOffsets = ends.ToDictionary() };
     }
 
     /// <summary>Splits groups into chunks that contain only share groups or only consumer groups.</summary>
@@ -59,7 +59,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             .GroupBy(group => group.Type.Equals(ShareType, StringComparison.OrdinalIgnoreCase))
             // Share groups go one at a time. Their start offsets are written without compare-and-set, so the time
             // between reading and writing must be short.
-            .SelectMany(kind => kind.Chunk(kind.Key ? 1 : GroupsAtOnce).Select(chunk => (chunk, kind.Key)));
+            .SelectMany(kind => kind.Chunk(kind.Key ? 1 : MaxGroupsPerRequest).Select(chunk => (chunk, kind.Key)));
 
     /// <summary>The topics of this pass in which a group has offsets.</summary>
     public IEnumerable<MirrorTopic> TopicsOf(LocalGroup group) =>
@@ -72,7 +72,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     /// The offset up to which both clusters have the same records; null for a partition that does not come from the
     /// source.
     /// </summary>
-    public long? LimitOf(TopicPartition partition)
+    public long? FindCommonEndOffset(TopicPartition partition)
     {
         if (!_topics.TryGetValue(partition.Topic, out var topic) || partition.Partition >= topic.PartitionCount)
         {
@@ -85,7 +85,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             _commonEnds[topic.Name] = ends;
         }
 
-        if (Ends.TryGetValue(partition, out var end))
+        if (SealedEndOffsets.TryGetValue(partition, out var end))
         {
             return end;
         }
@@ -106,7 +106,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     }
 
     public PartitionBounds BoundsOf(TopicPartition partition, long start) =>
-        new(start, Math.Max(start, LimitOf(partition) ?? 0), _topics[partition.Topic].HasFlowedBack());
+        new(start, Math.Max(start, FindCommonEndOffset(partition) ?? 0), _topics[partition.Topic].HasFlowedBack());
 
     /// <summary>Reads local groups and runs a pass over them. Repeats for the groups that the pass returns.</summary>
     public async Task RepeatAsync(
@@ -115,11 +115,11 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         Func<List<LocalGroup>, Task<List<string>>> pass,
         CancellationToken cancellation)
     {
-        var groupsToRetry = await pass(await ReadHereAsync(groups, areShare, cancellation));
+        var groupsToRetry = await pass(await ReadLocalGroupsAsync(groups, areShare, cancellation));
         while (groupsToRetry.Count > 0)
         {
             await Task.Delay(RetryBackoff, context.Time, cancellation);
-            groupsToRetry = await pass(await ReadHereAsync(groupsToRetry, areShare, cancellation));
+            groupsToRetry = await pass(await ReadLocalGroupsAsync(groupsToRetry, areShare, cancellation));
         }
     }
 
@@ -155,7 +155,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             topic.SourceTopicId == Guid.Empty || topic.SourceTopicId == id;
     }
 
-    public Task<List<LocalGroup>> ReadHereAsync(
+    public Task<List<LocalGroup>> ReadLocalGroupsAsync(
         IEnumerable<string> groups, bool areShare, CancellationToken cancellation) =>
         LocalGroup.ReadAsync(context.Own.Admin, groups, areShare, Errors, cancellation);
 
@@ -171,7 +171,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         var ids = await SourceIdsAsync(cancellation).ConfigureAwait(false);
         return found.ToDictionary(
             group => group.Key,
-            group => group.Value.Where(pair => ids.ContainsKey(pair.Key.Topic) && LimitOf(pair.Key) is not null)
+            group => group.Value.Where(pair => ids.ContainsKey(pair.Key.Topic) && FindCommonEndOffset(pair.Key) is not null)
                 .ToDictionary());
     }
 
@@ -274,7 +274,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         foreach (var (partition, sourceOffset) in source)
         {
             var localOffset = group.Offsets.GetValueOrDefault(partition);
-            var limit = LimitOf(partition)!.Value;
+            var limit = FindCommonEndOffset(partition)!.Value;
             CommittedOffset? safeOffset = (released ?? source).TryGetValue(partition, out var found) ? found : null;
             var bounds = BoundsOf(partition, Math.Min(starts.GetValueOrDefault(partition), limit));
             var offset = PositionRule.Choose(sourceOffset.Offset, safeOffset?.Offset, localOffset?.Offset, bounds);
@@ -296,7 +296,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
             if (decision == OffsetDecision.Note && IsCommittedOnBothSides(partition, localOffset!, sourceOffset))
             {
-                OnBothSides.Add((group.Id, partition.Topic));
+                CommittedOnBothSides.Add((group.Id, partition.Topic));
             }
         }
 

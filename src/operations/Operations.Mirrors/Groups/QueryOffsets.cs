@@ -26,7 +26,7 @@ internal sealed class QueryOffsets
         CancellationToken cancellation)
     {
         var transfer = OffsetTransfer.OfAllTopics(context, []);
-        var shared = offsets.Where(offset => transfer.LimitOf(offset.Key) is not null)
+        var shared = offsets.Where(offset => transfer.FindCommonEndOffset(offset.Key) is not null)
             .ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value));
         var source = new Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> { [group] = shared };
         var localGroup = await ReadLocalGroupAsync();
@@ -55,7 +55,7 @@ internal sealed class QueryOffsets
 
         async Task<LocalGroup> ReadLocalGroupAsync()
         {
-            var found = await transfer.ReadHereAsync([group], areShare: false, cancellation);
+            var found = await transfer.ReadLocalGroupsAsync([group], areShare: false, cancellation);
             transfer.ThrowIfFailed();
             return found[0] with
             {

@@ -30,7 +30,7 @@ internal sealed class ReturnPositions
         {
             var offsets = group.Offsets.ToDictionary(
                 offset => offset.Key, offset => new CommittedOffset(offset.Value.Offset, offset.Value.Metadata));
-            if (GroupOutputs.Of(context.Settings, group, offsets) is not { } mayWrite)
+            if (GroupOutputs.CreateOutputFilter(context.Settings, group, offsets) is not { } mayWrite)
             {
                 continue;
             }
@@ -57,7 +57,7 @@ internal sealed class ReturnPositions
 
     /// <summary>Describes the records that a group waits for. Call it only for a delayed group.</summary>
     public string Describe(string group) =>
-        $"Its newest offsets flow back after records that may be its results: {Backlog.Describe(_groups[group].Newest)}.";
+        $"Its newest offsets flow back after records that may be its results: {Backlog.Describe(_groups[group].NewestRequiredEnds)}.";
 
     /// <summary>Forgets all other groups.</summary>
     public void Retain(IEnumerable<string> groups) =>

@@ -37,7 +37,7 @@ internal sealed class TrackedGroup(string id, bool isShare)
     /// Treats stored local offsets as safe if they predate tracking or were committed by a client. Later copied
     /// offsets are ignored, because <see cref="OffsetRefresh"/> stores offsets whose output may not have arrived.
     /// </summary>
-    public void KeepStored(LocalGroup here, IEnumerable<TopicPartition> partitions)
+    public void AdoptStoredOffsets(LocalGroup here, IEnumerable<TopicPartition> partitions)
     {
         foreach (var partition in partitions)
         {
@@ -88,7 +88,7 @@ internal sealed class TrackedGroup(string id, bool isShare)
             return;
         }
 
-        if (_rewindPoints.Safe is not { } safe)
+        if (_rewindPoints.SafePosition is not { } safe)
         {
             // Do not rewind to the start of the inputs: the application would add their whole history to its state again.
             PurgedTopic = purged[0].Topic;

@@ -77,7 +77,7 @@ internal static class Backlog
         {
             if (mirrored.TryGetValue(name, out var topic))
             {
-                return !topic.FlowsBack();
+                return !topic.IsFailingBack();
             }
 
             return context.Settings.TakesTopic(name) && !context.Stored.Deleted.Contains(name);

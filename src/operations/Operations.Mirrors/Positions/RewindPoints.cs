@@ -18,7 +18,7 @@ internal sealed class RewindPoints
     private readonly List<(Offsets Position, IReadOnlyDictionary<TopicPartition, long> Ends)> _points = [];
 
     /// <summary>The newest safe restart position; null until enough points have been recorded.</summary>
-    public Offsets? Safe { get; private set; }
+    public Offsets? SafePosition { get; private set; }
 
     /// <param name="released">A position whose results have arrived.</param>
     /// <param name="ends">
@@ -42,7 +42,7 @@ internal sealed class RewindPoints
         if (_points.Count > topicCount)
         {
             _points.RemoveRange(0, _points.Count - topicCount - 1);
-            Safe = _points[0].Position;
+            SafePosition = _points[0].Position;
         }
 
         bool HasRead(IReadOnlyDictionary<TopicPartition, long> earlier) =>

@@ -25,7 +25,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private const string CopiedMarkPrefix = "connector:";
 
     /// <summary>The setting with the URL of a local Connect worker, for nodes that do not run one.</summary>
-    private const string OwnUrl = "connect.own.url";
+    private const string LocalWorkerUrlSetting = "connect.own.url";
 
     /// <summary>
     /// The delay before rejected settings are sent again. A worker validates settings by logging in to the connector's
@@ -35,8 +35,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
     private readonly Dictionary<string, ConnectorOffsetCopy> _offsets = [];
     private readonly Dictionary<string, (string Hash, long At, ServiceException Error)> _rejected = [];
-    private HttpClient? _source;
-    private HttpClient? _own;
+    private HttpClient? _sourceClient;
+    private HttpClient? _localClient;
 
     public string Kind => "connectors";
 
@@ -46,9 +46,9 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        _own ??= OpenLocalWorker(context);
+        _localClient ??= OpenLocalWorker(context);
         var source = CreateSourceService(context);
-        var localWorker = CreateLocalService(_own);
+        var localWorker = CreateLocalService(_localClient);
         var originals = await ListedConnector.ListAsync(source, cancellation);
         var copies = await ListedConnector.ListAsync(localWorker, cancellation);
         var notes = new List<MirrorNote>();
@@ -116,13 +116,13 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     public async Task FinishAloneAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
-        if (_own is null || _offsets.Count == 0)
+        if (_localClient is null || _offsets.Count == 0)
         {
             return;
         }
 
         await ReleaseAllAsync(context, cancellation);
-        var localWorker = CreateLocalService(_own);
+        var localWorker = CreateLocalService(_localClient);
         foreach (var copy in (await ListedConnector.ListAsync(localWorker, cancellation)).Values)
         {
             if (ParseMark(copy, context) is not null && _offsets.TryGetValue(copy.Name, out var offsets))
@@ -134,8 +134,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
     public void Dispose()
     {
-        _source?.Dispose();
-        _own?.Dispose();
+        _sourceClient?.Dispose();
+        _localClient?.Dispose();
     }
 
     /// <summary>
@@ -152,13 +152,13 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             return client;
         }
 
-        if (context.Settings.Find(OwnUrl) is { } url)
+        if (context.Settings.Find(LocalWorkerUrlSetting) is { } url)
         {
             return SourceService.Open(context.Settings, url);
         }
 
         throw new InvalidOperationException(
-            $"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
+            $"The node that leads the quorum has no Connect worker. Name one of this cluster with {LocalWorkerUrlSetting}.");
     }
 
     private static JsonService CreateLocalService(HttpClient client) =>
@@ -166,8 +166,8 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
     private JsonService CreateSourceService(MirrorContext context)
     {
-        _source ??= SourceService.Open(context.Settings, context.Settings.ConnectUrl!);
-        return new JsonService(_source, _source.BaseAddress!, "The source's worker", "application/json");
+        _sourceClient ??= SourceService.Open(context.Settings, context.Settings.ConnectUrl!);
+        return new JsonService(_sourceClient, _sourceClient.BaseAddress!, "The source's worker", "application/json");
     }
 
     /// <returns>Null unless the connector is this mirror's copy.</returns>

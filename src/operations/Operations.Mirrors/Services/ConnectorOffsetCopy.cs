@@ -11,7 +11,7 @@ namespace Milena.Operations.Mirrors.Services;
 /// <summary>Copies the offsets of one connector. They never get ahead of the records that this cluster has.</summary>
 internal sealed class ConnectorOffsetCopy
 {
-    private const string LastOffsets = "Its last offsets are on their way.";
+    private const string LastOffsetsPendingMessage = "Its last offsets are on their way.";
 
     /// <summary>
     /// Workers report a connector as stopped before its tasks have stored their last offsets, and give them 5 s for
@@ -70,7 +70,7 @@ internal sealed class ConnectorOffsetCopy
         }
 
         var unchangedFor = context.Time.GetElapsedTime(_stoppedOffsets!.Value.Since);
-        return unchangedFor < QuietFactor * context.Settings.SwitchQuiet ? LastOffsets : null;
+        return unchangedFor < QuietFactor * context.Settings.SwitchQuiet ? LastOffsetsPendingMessage : null;
     }
 
     /// <summary>
@@ -100,7 +100,7 @@ internal sealed class ConnectorOffsetCopy
     /// </summary>
     public async Task ReleaseAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var arrived = await Backlog.ReadArrivedAsync(context, _positions.Awaited, cancellation);
+        var arrived = await Backlog.ReadArrivedAsync(context, _positions.AwaitedPartitions, cancellation);
         _positions.Postpone(await CompactionGaps.FindAsync(context, arrived, cancellation));
         _positions.Release(arrived);
     }
@@ -148,7 +148,7 @@ internal sealed class ConnectorOffsetCopy
         if (_positions.IsPending)
         {
             obstacles.Add(
-                $"Its newest offsets are pending until its records have arrived: {Backlog.Describe(_positions.Newest)}.");
+                $"Its newest offsets are pending until its records have arrived: {Backlog.Describe(_positions.NewestRequiredEnds)}.");
         }
 
         var obstacle = obstacles.Count > 0 ? string.Join(' ', obstacles) : null;
@@ -197,7 +197,7 @@ internal sealed class ConnectorOffsetCopy
             return (wanted, $"It reads {missingTopic}, which the mirror has not got.");
         }
 
-        return (wanted, isBehind ? LastOffsets : null);
+        return (wanted, isBehind ? LastOffsetsPendingMessage : null);
 
         static TopicPartition ParsePartition(string json)
         {

@@ -15,7 +15,7 @@ internal static class ForkCopy
         forks.All.IsEmpty ? [] : [KeyValuePair.Create(TopicForks.Setting, forks.ToString())];
 
     /// <summary>Adds the source's new forks. Never removes one, because local sinks may have offsets based on it.</summary>
-    public static async Task<List<MirrorNote>> FollowAsync(
+    public static async Task<List<MirrorNote>> CopyFromSourceAsync(
         MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var source = await context.Source.Admin.DescribeForksAsync(topics.Select(topic => topic.Name), cancellation);
@@ -40,7 +40,7 @@ internal static class ForkCopy
     /// <summary>
     /// Copies local forks to the source before failback. Failback continues even if the source rejects the setting.
     /// </summary>
-    public static async Task ReturnAsync(MirrorContext context, string topic, CancellationToken cancellation)
+    public static async Task CopyToSourceAsync(MirrorContext context, string topic, CancellationToken cancellation)
     {
         var localForks = (await context.Own.Admin.DescribeForksAsync([topic], cancellation))[topic];
         if (localForks.All.IsEmpty)

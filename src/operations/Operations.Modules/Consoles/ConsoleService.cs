@@ -123,14 +123,14 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
     private sealed class RoutingHandler(
         IReadOnlyList<Uri> localAddresses, HttpMessageHandler localHandler, HttpMessageHandler remoteHandler) : HttpMessageHandler
     {
-        private readonly HttpMessageInvoker _own = new(localHandler);
-        private readonly HttpMessageInvoker _others = new(remoteHandler);
+        private readonly HttpMessageInvoker _localInvoker = new(localHandler);
+        private readonly HttpMessageInvoker _remoteInvoker = new(remoteHandler);
 
         protected override Task<HttpResponseMessage> SendAsync(
             HttpRequestMessage request, CancellationToken cancellationToken)
         {
             var isForThisNode = localAddresses.Any(address => address.IsBaseOf(request.RequestUri!));
-            var invoker = isForThisNode ? _own : _others;
+            var invoker = isForThisNode ? _localInvoker : _remoteInvoker;
             return invoker.SendAsync(request, cancellationToken);
         }
 
@@ -138,8 +138,8 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         {
             if (disposing)
             {
-                _own.Dispose();
-                _others.Dispose();
+                _localInvoker.Dispose();
+                _remoteInvoker.Dispose();
             }
 
             base.Dispose(disposing);

@@ -31,7 +31,7 @@ internal sealed class DemoWorld : IAsyncDisposable
     /// <summary>
     /// The billing time per order. It is longer than the shop needs to produce one, so the lag grows.
     /// </summary>
-    private static readonly TimeSpan PerOrder = TimeSpan.FromMilliseconds(120);
+    private static readonly TimeSpan BillingTimePerOrder = TimeSpan.FromMilliseconds(120);
 
     private readonly DemoLocations _locations;
     private readonly MilenaClient _client;
@@ -153,7 +153,7 @@ internal sealed class DemoWorld : IAsyncDisposable
         {
             await foreach (var _ in _client.ConsumeAsync<byte[], byte[]>("orders", SlowGroup, cancellation))
             {
-                await Task.Delay(PerOrder, cancellation);
+                await Task.Delay(BillingTimePerOrder, cancellation);
             }
         }
         catch (Exception) when (cancellation.IsCancellationRequested)

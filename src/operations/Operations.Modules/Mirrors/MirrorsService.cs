@@ -30,7 +30,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
     private const string LogCategory = "Milena.Mirrors";
 
     /// <summary>How soon a change of the quorum's leader is noticed.</summary>
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan LeadershipPollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly MirrorHost _host = new(broker.Metadata, broker.Controller);
@@ -179,7 +179,7 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker)
                 }
             }
 
-            var pause = _links.IsEmpty ? TimeSpan.FromMinutes(1) : Interval;
+            var pause = _links.IsEmpty ? TimeSpan.FromMinutes(1) : LeadershipPollInterval;
             await Task.WhenAny(changed, Task.Delay(pause, node.Time, _stopping.Token));
             _stopping.Token.ThrowIfCancellationRequested();
         }

@@ -21,7 +21,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     /// The topics that were cut over during the previous pass. If such a topic has failed back since, its latest
     /// schemas must still be copied to the source.
     /// </summary>
-    private HashSet<string> _switched = [];
+    private HashSet<string> _previouslySwitchedTopics = [];
 
     public string Kind => "schemas";
 
@@ -41,9 +41,9 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
                 FindTopicOfSubject(subject, names) is not { } topic || returning.Contains(topic);
         }
 
-        var notes = await registries.Of(context.Name)
+        var notes = await registries.GetRegistryMirror(context.Name)
             .CopyAsync(CreateFollowedSubjectFilter(context), isReturningSubject, cancellation);
-        _switched = [.. context.Topics.Where(topic => !IsFollowing(topic)).Select(topic => topic.Name)];
+        _previouslySwitchedTopics = [.. context.Topics.Where(topic => !IsFollowing(topic)).Select(topic => topic.Name)];
         Interval = TimeSpan.FromTicks(
             Math.Clamp(PauseFactor * context.Time.GetElapsedTime(began).Ticks, MinPause.Ticks, MaxPause.Ticks));
         var mirrorNotes = notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)).ToList();
@@ -60,7 +60,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     {
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
         var notes =
-            await registries.Of(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
+            await registries.GetRegistryMirror(context.Name).CopyAsync(CreateFollowedSubjectFilter(context), null, cancellation);
         if (notes.FirstOrDefault(note => note.IsConflict && AffectsCutover(note.Subject)) is { } conflict)
         {
             throw new MirrorRejectedException(
@@ -73,7 +73,7 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
 
     private bool IsReturning(MirrorTopic topic)
     {
-        var hasJustReturned = IsFollowing(topic) && _switched.Contains(topic.Name);
+        var hasJustReturned = IsFollowing(topic) && _previouslySwitchedTopics.Contains(topic.Name);
         return hasJustReturned || topic.State is MirrorState.Returning or MirrorState.HandingBack;
     }
 

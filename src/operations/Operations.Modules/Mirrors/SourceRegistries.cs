@@ -28,7 +28,7 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
     }
 
     /// <exception cref="InvalidOperationException">The mirror has just been changed or stopped.</exception>
-    public RegistryMirror Of(string mirror)
+    public RegistryMirror GetRegistryMirror(string mirror)
     {
         lock (_gate)
         {

@@ -25,7 +25,7 @@ public sealed class AlertsService(
     private const int MaxWarnings = 20;
 
     /// <summary>The time limit for sending the alerts after one check of the cluster.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SendTimeLimit = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopping = new();
@@ -244,7 +244,7 @@ public sealed class AlertsService(
         // Limit the time, so that a slow receiver does not delay the checks. The remaining alerts follow after the next
         // check.
         var start = time.GetTimestamp();
-        foreach (var alert in tracker.Unreported().TakeWhile(_ => time.GetElapsedTime(start) < Timeout))
+        foreach (var alert in tracker.Unreported().TakeWhile(_ => time.GetElapsedTime(start) < SendTimeLimit))
         {
             try
             {

@@ -20,7 +20,7 @@ internal sealed class ClusterMetrics(
     /// The lag in seconds is computed only for this many groups with the greatest lag, because it requires reading
     /// records.
     /// </summary>
-    private const int MaxWithTimes = 100;
+    private const int MaxGroupsWithTimeLag = 100;
 
     private volatile Snapshot? _snapshot;
 
@@ -150,7 +150,7 @@ internal sealed class ClusterMetrics(
         var now = time.GetUtcNow();
         text.Gauge(
             "milena_consumergroup_lag_seconds",
-            $"How long ago the first record was written that a group has not read yet; of the {MaxWithTimes} groups with the highest lag.");
+            $"How long ago the first record was written that a group has not read yet; of the {MaxGroupsWithTimeLag} groups with the highest lag.");
         foreach (var group in snapshot.Groups)
         {
             if (group.Age(now) is { } age)
@@ -188,7 +188,7 @@ internal sealed class ClusterMetrics(
             await clusterClient.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation);
         var laggingGroups = lags.Values.Where(lag => lag.Records > 0)
             .OrderByDescending(lag => lag.Records)
-            .Take(MaxWithTimes)
+            .Take(MaxGroupsWithTimeLag)
             .Select(lag => lag.Group)
             .ToList();
         var times = laggingGroups.Count > 0

@@ -21,7 +21,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     /// <summary>The smallest wall clock adjustment to act on. Smaller differences between the clocks are noise.</summary>
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan MinCost = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MinSurveyDuration = TimeSpan.FromMilliseconds(50);
 
     private readonly Func<ClusterSnapshot?, CancellationToken, Task<ClusterSnapshot>> _takeSurvey;
     private readonly TimeProvider _time;
@@ -31,7 +31,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     private readonly Queue<Total> _totals = new();
     private readonly Task _surveyLoop = Task.CompletedTask;
     private (ClusterSnapshot Older, ClusterSnapshot Newer)? _baseline;
-    private TimeSpan _cost = MinCost;
+    private TimeSpan _surveyDuration = MinSurveyDuration;
     private long _surveyedAt;
     private TimeSpan _wallClockLead;
     private volatile ClusterSnapshot? _latest;
@@ -44,7 +44,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     {
         // After a failure, invalidate the cache, so that the next caller runs a new survey and sees the error.
         _surveyLoop = SupervisedLoop.Restarts((_, _) => _isChanged = true)
-            .WithBackoff(Step, Step, _time)
+            .WithBackoff(IdleInterval, IdleInterval, _time)
             .RunAsync(SurveyPeriodicallyAsync, _stopping.Token);
     }
 
@@ -60,10 +60,10 @@ public sealed class ClusterHistory : IAsyncDisposable
     public ClusterSnapshot? Latest => _latest;
 
     /// <summary>The pause between surveys while no page or command asks for one.</summary>
-    internal TimeSpan Step => Clamp(_cost * 500, TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(5));
+    internal TimeSpan IdleInterval => Clamp(_surveyDuration * 500, TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(5));
 
     /// <summary>How long a survey is reused for later requests.</summary>
-    internal TimeSpan Freshness => Clamp(_cost * 20, TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1));
+    internal TimeSpan CacheDuration => Clamp(_surveyDuration * 20, TimeSpan.FromSeconds(2), TimeSpan.FromMinutes(1));
 
     /// <summary>
     /// Returns a survey that is at most a few seconds old, or older if the cluster is slow to survey.
@@ -74,7 +74,7 @@ public sealed class ClusterHistory : IAsyncDisposable
         await _surveyLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            if (_latest is { } latest && !_isChanged && _time.GetElapsedTime(_surveyedAt) < Freshness)
+            if (_latest is { } latest && !_isChanged && _time.GetElapsedTime(_surveyedAt) < CacheDuration)
             {
                 return latest;
             }
@@ -87,7 +87,7 @@ public sealed class ClusterHistory : IAsyncDisposable
             if (!survey.Health.Facts.Brokers.Any(broker => broker.IsSilent || broker.IsCutOff))
             {
                 // Let the estimate at most double, so that one slow survey does not leave stale data on display.
-                _cost = Clamp(_time.GetElapsedTime(began), MinCost, _cost * 2);
+                _surveyDuration = Clamp(_time.GetElapsedTime(began), MinSurveyDuration, _surveyDuration * 2);
             }
 
             _surveyedAt = _time.GetTimestamp();
@@ -191,7 +191,7 @@ public sealed class ClusterHistory : IAsyncDisposable
         }
 
         var isIntervalLongEnough = survey.At - baseline.Newer.At >= MinRateInterval;
-        var withRates = survey.Since(isIntervalLongEnough ? baseline.Newer : baseline.Older);
+        var withRates = survey.WithRatesSince(isIntervalLongEnough ? baseline.Newer : baseline.Older);
         if (!withRates.IsMeasured)
         {
             _baseline = (survey, survey);
@@ -206,7 +206,7 @@ public sealed class ClusterHistory : IAsyncDisposable
 
     private void RecordThroughput(ClusterSnapshot before, ClusterSnapshot survey)
     {
-        var written = survey.Since(before);
+        var written = survey.WithRatesSince(before);
         lock (_totals)
         {
             // The history begins with the first full measurement. After that, a partial count is more accurate than a
@@ -233,7 +233,7 @@ public sealed class ClusterHistory : IAsyncDisposable
         while (!stopping.IsCancellationRequested)
         {
             await SurveyAsync(stopping).ConfigureAwait(false);
-            await Task.Delay(Step, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(IdleInterval, _time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

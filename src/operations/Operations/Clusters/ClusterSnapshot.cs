@@ -56,12 +56,12 @@ public sealed record ClusterSnapshot(
     internal bool IsMeasured { get; private init; }
 
     /// <summary>Returns a copy with rates computed relative to an earlier snapshot.</summary>
-    internal ClusterSnapshot Since(ClusterSnapshot before)
+    internal ClusterSnapshot WithRatesSince(ClusterSnapshot before)
     {
         var previousTopics = before.Topics.ToDictionary(topic => topic.Name);
         var elapsed = At - before.At;
         List<TopicState> topicsWithRates =
-            [.. Topics.Select(topic => topic.Since(previousTopics.GetValueOrDefault(topic.Name), elapsed))];
+            [.. Topics.Select(topic => topic.WithRatesSince(previousTopics.GetValueOrDefault(topic.Name), elapsed))];
         var uncounted = Topics.Sum(topic => topic.RecordsUnknownTo(previousTopics.GetValueOrDefault(topic.Name)));
         var counted = topicsWithRates.Sum(topic => topic.RecordsPerSecond ?? 0) * elapsed.TotalSeconds;
         return this with { Topics = topicsWithRates, IsMeasured = elapsed > TimeSpan.Zero && uncounted <= counted };
@@ -117,7 +117,7 @@ public sealed record TopicState(
     }
 
     /// <summary>Returns a copy with rates computed relative to an earlier state.</summary>
-    internal TopicState Since(TopicState? before, TimeSpan passed)
+    internal TopicState WithRatesSince(TopicState? before, TimeSpan passed)
     {
         if (before is null || before.Id != Id)
         {

@@ -12,7 +12,7 @@ namespace Milena.Operations.Connectors;
 /// </remarks>
 public sealed class ConnectorAdministration(HttpClient http, Uri worker)
 {
-    private static readonly JsonSerializerOptions Readable = new()
+    private static readonly JsonSerializerOptions RelaxedEscapingOptions = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
@@ -271,7 +271,7 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     private static string? FormatValue(JsonNode? value) =>
         value is JsonValue text && text.TryGetValue<string>(out var unquoted)
             ? unquoted
-            : value?.ToJsonString(Readable);
+            : value?.ToJsonString(RelaxedEscapingOptions);
 
     private static IEnumerable<string> ReadStrings(JsonNode? array) =>
         (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();

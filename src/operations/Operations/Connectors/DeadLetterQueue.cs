@@ -19,7 +19,7 @@ namespace Milena.Operations.Connectors;
 /// </remarks>
 public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connector, MaskRules? masks = null)
 {
-    private const string Prefix = "__connect.errors.";
+    private const string ContextHeaderPrefix = "__connect.errors.";
     private const int MaxText = 20_000;
     private const int MaxPageBytes = 4 << 20;
 
@@ -132,12 +132,12 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
     /// <returns>The number of the record's own headers, and the context by names without their prefix.</returns>
     private static (int Own, Dictionary<string, string?> Context) SplitHeaders(List<ShownHeader> headers)
     {
-        var contextStart = headers.FindLastIndex(header => header.Name == $"{Prefix}topic");
+        var contextStart = headers.FindLastIndex(header => header.Name == $"{ContextHeaderPrefix}topic");
         var lastOrdinaryHeader = headers.FindLastIndex(
-            header => !header.Name.StartsWith(Prefix, StringComparison.Ordinal));
+            header => !header.Name.StartsWith(ContextHeaderPrefix, StringComparison.Ordinal));
         var ownHeaderCount = contextStart > lastOrdinaryHeader ? contextStart : headers.Count;
         var context = headers.Skip(ownHeaderCount).DistinctBy(header => header.Name);
-        return (ownHeaderCount, context.ToDictionary(header => header.Name[Prefix.Length..], header => header.Value));
+        return (ownHeaderCount, context.ToDictionary(header => header.Name[ContextHeaderPrefix.Length..], header => header.Value));
     }
 
     private DeadLetter ToDeadLetter(ShownRecord record, Redactor redactor)

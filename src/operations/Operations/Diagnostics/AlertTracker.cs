@@ -27,10 +27,10 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
 
     /// <summary>The alerts whose start was reported, with the highest danger reported.</summary>
     private readonly Dictionary<string, Danger> _reported = [];
-    private volatile IReadOnlyList<Alert> _present = [];
+    private volatile IReadOnlyList<Alert> _activeAlerts = [];
 
     /// <summary>The active alerts, most severe first.</summary>
-    public IReadOnlyList<Alert> Present => _present;
+    public IReadOnlyList<Alert> Present => _activeAlerts;
 
     /// <summary>Updates the alerts from the current facts.</summary>
     public void Enter(Facts facts)
@@ -68,7 +68,7 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
             }
         }
 
-        _present =
+        _activeAlerts =
             [
                 .. _alerts.Values.Where(alert => alert.Until is null)
                     .OrderByDescending(alert => alert.Finding.Danger)

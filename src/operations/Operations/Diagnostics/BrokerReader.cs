@@ -16,7 +16,7 @@ internal sealed class BrokerReader(AdminClient admin)
 
     private static readonly TimeSpan ElectionPause = TimeSpan.FromMilliseconds(500);
 
-    private static readonly string[] OwnSettings = [DiskReserve.Setting, LeftTierStore.Setting, NodeReports.Node];
+    private static readonly string[] MilenaSpecificSettings = [DiskReserve.Setting, LeftTierStore.Setting, NodeReports.Node];
 
     /// <summary>
     /// The sentinel for a denied request. It is compared by reference, to distinguish it from the empty response of an
@@ -121,7 +121,7 @@ internal sealed class BrokerReader(AdminClient admin)
         int id, IReadOnlyCollection<TopicPartition>? partitions, CancellationToken cancellation)
     {
         var settings = ReadsSettings
-            ? await ReadSettingsAsync(id, OwnSettings, cancellation).ConfigureAwait(false)
+            ? await ReadSettingsAsync(id, MilenaSpecificSettings, cancellation).ConfigureAwait(false)
             : RefusedSettings;
         if (settings is null)
         {

@@ -6,8 +6,8 @@ namespace Milena.Operations.Diagnostics;
 /// <summary>Finds queries and connectors that drop more than a small share of their recent records.</summary>
 internal sealed class DroppedRecords : ICheck
 {
-    private const double WarningShare = 0.01;
-    private const double SeriousShare = 0.1;
+    private const double WarningDropRatio = 0.01;
+    private const double SeriousDropRatio = 0.1;
     private const string RaiseRetention = "Raise the topic's retention, so that records stay until they are read.";
 
     public IEnumerable<Finding> Check(Facts facts) =>
@@ -68,7 +68,7 @@ internal sealed class DroppedRecords : ICheck
 
     private static Finding? CheckDropReport(Subject subject, DropReport? dropped, string remedy)
     {
-        if (dropped is not { RecentShare: > WarningShare })
+        if (dropped is not { RecentShare: > WarningDropRatio })
         {
             return null;
         }
@@ -78,7 +78,7 @@ internal sealed class DroppedRecords : ICheck
         var problem = string.Create(
             CultureInfo.InvariantCulture,
             $"The {kind} {subject.Name} has dropped {dropped.Recent} of {read} records within {DropReport.Window.TotalMinutes} min.");
-        var danger = dropped.RecentShare > SeriousShare ? Danger.Serious : Danger.Warning;
+        var danger = dropped.RecentShare > SeriousDropRatio ? Danger.Serious : Danger.Warning;
         return new Finding(danger, $"{problem} The last: {dropped.Last}", remedy)
         {
             About = $"{kind} {subject.Name}",

@@ -81,9 +81,9 @@ public sealed record Facts
         return this with
         {
             Groups = groups,
-            Connectors = (Connectors with { Problem = connectorsProblem }).Following(before.Connectors),
-            Queries = (Queries with { Problem = queriesProblem }).Following(before.Queries),
-            Mirrors = Mirrors.Following(before.Mirrors),
+            Connectors = (Connectors with { Problem = connectorsProblem }).WithFallbackTo(before.Connectors),
+            Queries = (Queries with { Problem = queriesProblem }).WithFallbackTo(before.Queries),
+            Mirrors = Mirrors.WithFallbackTo(before.Mirrors),
             Brokers = [.. Brokers.Select(broker => FillInFromEarlierFacts(broker, before))],
         };
     }
@@ -120,7 +120,7 @@ public sealed record Facts
     /// Returns the groups that consume in this cluster. Omits empty groups with offsets in a mirrored topic, because
     /// their consumers still read from the mirror's source.
     /// </summary>
-    internal IEnumerable<GroupFacts> OwnGroups()
+    internal IEnumerable<GroupFacts> GetLocalGroups()
     {
         var mirrored = Mirrors.Items.SelectMany(mirror => mirror.Topics)
             .Where(topic => !topic.IsWritable())

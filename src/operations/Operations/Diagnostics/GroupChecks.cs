@@ -10,13 +10,13 @@ namespace Milena.Operations.Diagnostics;
 /// </summary>
 internal sealed class LateGroups : ICheck
 {
-    internal const string Deleting =
+    internal const string GroupDeletionWarning =
         "A consumer that comes back to a deleted group has lost its offsets, and reads records twice or skips them.";
 
     public IEnumerable<Finding> Check(Facts facts)
     {
         var owners = GroupOwner.Of(facts.Connectors.Items, facts.Queries.Items);
-        foreach (var group in facts.OwnGroups().OrderByDescending(group => group.Lag.Records))
+        foreach (var group in facts.GetLocalGroups().OrderByDescending(group => group.Lag.Records))
         {
             var owner = owners.GetValueOrDefault(group.Lag.Group);
             // Ignore the lag of a connector or query that is not running. Either it was paused on purpose, or another
@@ -139,7 +139,7 @@ internal sealed class LateGroups : ICheck
             return "By its name it belongs to a connector or query. Start the service that runs it.";
         }
 
-        return $"Start its consumers. {Deleting} If none will come back: milena group delete {Checks.QuoteForShell(group)}";
+        return $"Start its consumers. {GroupDeletionWarning} If none will come back: milena group delete {Checks.QuoteForShell(group)}";
     }
 
     private static string DescribeReader(GroupLag lag, GroupOwner? owner) =>
@@ -167,7 +167,7 @@ internal sealed class AbandonedGroups : ICheck
         var ownedOrLate = GroupOwner.Of(facts.Connectors.Items, facts.Queries.Items).Keys
             .Concat(new LateGroups().Check(facts).Select(finding => finding.About))
             .ToHashSet();
-        var groups = facts.OwnGroups()
+        var groups = facts.GetLocalGroups()
             .Where(group => group is { Members: 0, Lag.Records: > 0 } && !ownedOrLate.Contains(group.Lag.Group))
             .Where(group => !LateGroups.SeemsOwned(facts, group.Lag.Group))
             .OrderByDescending(group => group.Lag.Records)
@@ -181,7 +181,7 @@ internal sealed class AbandonedGroups : ICheck
         var finding = new Finding(
             Danger.Notice,
             $"These groups have lag and no members: {Checks.Names(groups)}.",
-            $"Start their consumers. {LateGroups.Deleting} If none will come back: milena group delete GROUP");
+            $"Start their consumers. {LateGroups.GroupDeletionWarning} If none will come back: milena group delete GROUP");
         return [finding];
     }
 }

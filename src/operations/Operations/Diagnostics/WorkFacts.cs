@@ -11,7 +11,7 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem = null)
     /// <summary>
     /// Keeps the earlier items while the service does not respond, so that their problems do not seem resolved.
     /// </summary>
-    internal Listing<T> Following(Listing<T> before) => Problem is null ? this : this with { Items = before.Items };
+    internal Listing<T> WithFallbackTo(Listing<T> before) => Problem is null ? this : this with { Items = before.Items };
 
     public Listing<TOther> Select<TOther>(Func<T, TOther> change) => new([.. Items.Select(change)], Problem);
 }

@@ -62,7 +62,7 @@ public sealed record FlowLayout(
             }
 
             lines.AddRange(
-                graph.Ways.Select(way => new PlacedLine(way.Line, ComputeLinePoints(graph, way, columns, middles))));
+                graph.Routes.Select(way => new PlacedLine(way.Line, ComputeLinePoints(graph, way, columns, middles))));
             bottom = Math.Max(middles.Take(partBoxes.Count).Max() + (BoxHeight / 2), middles.Max());
         }
 

@@ -41,7 +41,7 @@ internal sealed class LayeredGraph
             routes.Add(new Way(line, nodes, IsReversed: from != start));
         }
 
-        Ways = routes;
+        Routes = routes;
         _nodesByColumn =
         [
             .. Enumerable.Range(0, _columnByNode.Max() + 1)
@@ -56,7 +56,7 @@ internal sealed class LayeredGraph
     /// <param name="IsReversed">Whether the line closes a cycle, so that records flow from right to left.</param>
     public sealed record Way(FlowLine Line, IReadOnlyList<int> Nodes, bool IsReversed);
 
-    public IReadOnlyList<Way> Ways { get; }
+    public IReadOnlyList<Way> Routes { get; }
 
     public int Columns => _nodesByColumn.Length;
 

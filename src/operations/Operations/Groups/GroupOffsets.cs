@@ -6,7 +6,7 @@ namespace Milena.Operations.Groups;
 /// <summary>Reads and deletes the offsets of groups of any type.</summary>
 public static class GroupOffsets
 {
-    internal const string Share = "share";
+    internal const string ShareGroupType = "share";
 
     extension(AdminClient admin)
     {
@@ -39,7 +39,7 @@ public static class GroupOffsets
         public async Task ForgetTopicAsync(
             GroupDescription group, string topic, CancellationToken cancellation = default)
         {
-            if (group.Type == Share)
+            if (group.Type == ShareGroupType)
             {
                 (await admin.DeleteShareOffsetsAsync(group.Id, [topic], cancellation).ConfigureAwait(false))
                     .ThrowIfFailed();

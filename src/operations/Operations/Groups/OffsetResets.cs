@@ -73,7 +73,7 @@ public static class OffsetResets
         public Task<Results<TopicPartition>> ResetAsync(ResetPlan plan, CancellationToken cancellation = default)
         {
             var offsets = plan.Steps.ToDictionary(step => step.Partition, step => step.To);
-            if (plan.Type == GroupOffsets.Share)
+            if (plan.Type == GroupOffsets.ShareGroupType)
             {
                 return client.Admin.AlterShareOffsetsAsync(plan.Group, offsets, cancellation);
             }

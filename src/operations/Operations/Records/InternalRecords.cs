@@ -10,8 +10,8 @@ namespace Milena.Operations.Records;
 /// <summary>Explains the records in the internal topics of a cluster and its services.</summary>
 internal static class InternalRecords
 {
-    private const string Offsets = "__consumer_offsets";
-    private const string Transactions = "__transaction_state";
+    private const string OffsetsTopic = "__consumer_offsets";
+    private const string TransactionsTopic = "__transaction_state";
 
     private static readonly string[] TransactionStates =
         ["empty", "open", "about to commit", "about to abort", "committed", "aborted", "dead", "fenced"];
@@ -21,7 +21,7 @@ internal static class InternalRecords
     /// <summary>
     /// Whether the topic uses Kafka's binary internal format, in which keys begin with a type and values with a version.
     /// </summary>
-    public static bool IsBinary(string topic) => topic is Offsets or Transactions;
+    public static bool IsBinary(string topic) => topic is OffsetsTopic or TransactionsTopic;
 
     /// <summary>Decodes a record of a topic for which <see cref="IsBinary"/> is true.</summary>
     /// <returns>Null where this program does not know the record's type.</returns>
@@ -42,7 +42,7 @@ internal static class InternalRecords
             data = value.AsMemory(2);
         }
 
-        if (topic == Transactions)
+        if (topic == TransactionsTopic)
         {
             if (type != TransactionLogKey.ApiKey || !TransactionLogKey.TryRead(body, 0, out var id))
             {

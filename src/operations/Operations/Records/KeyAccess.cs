@@ -71,7 +71,7 @@ public sealed class KeyAccess
         {
             var decoded = await _decoder.DecodeAsync(
                 new RawRecord(record), query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
-            records.Add(decoded.Cut(query.MaxText));
+            records.Add(decoded.Truncate(query.MaxText));
         }
 
         return new ShownKeyPage(records, page.Version, page.NextVersion);

@@ -16,7 +16,7 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
 
     private ReadOnlySpan<byte> _remaining = data;
 
-    public readonly int Left => _remaining.Length;
+    public readonly int RemainingBytes => _remaining.Length;
 
     public delegate bool Reading(ref PackedReader from, Utf8JsonWriter json, int depth);
 
@@ -27,7 +27,7 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
         var buffer = new ArrayBufferWriter<byte>(Math.Max(256, data.Length));
         using (var json = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
-            if (!read(ref reader, json, 0) || reader.Left > 0)
+            if (!read(ref reader, json, 0) || reader.RemainingBytes > 0)
             {
                 return null;
             }

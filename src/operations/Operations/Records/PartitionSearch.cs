@@ -43,9 +43,9 @@ internal sealed class PartitionSearch(
     public bool IsSearched => _low >= _high;
 
     /// <summary>How many offsets are still to be read.</summary>
-    public long Left => _high - _low - _offsetsReadInWindow;
+    public long RemainingOffsets => _high - _low - _offsetsReadInWindow;
 
-    public bool HasFound => _found.Count > 0;
+    public bool HasMatches => _found.Count > 0;
 
     /// <summary>The matches that this partition would contribute if the search stopped now.</summary>
     public IEnumerable<ShownRecord> Found
@@ -66,23 +66,23 @@ internal sealed class PartitionSearch(
     /// The timestamp of the next match, or else the time that the search has reached; null while unknown. If the
     /// partition is ordered by time, no remaining record precedes this time in search order.
     /// </summary>
-    public DateTimeOffset? Time => HasFound ? First.Value.Time : _reachedTime;
+    public DateTimeOffset? Time => HasMatches ? NextMatch.Value.Time : _reachedTime;
 
     /// <summary>The offset at which the search for the next page resumes.</summary>
-    public long Next
+    public long ResumeOffset
     {
         get
         {
             if (_isBackwards)
             {
-                return HasFound ? First.Value.Offset + 1 : _high;
+                return HasMatches ? NextMatch.Value.Offset + 1 : _high;
             }
 
-            return HasFound ? First.Value.Offset : _low;
+            return HasMatches ? NextMatch.Value.Offset : _low;
         }
     }
 
-    private LinkedListNode<ShownRecord> First => _isBackwards ? _found.Last! : _found.First!;
+    private LinkedListNode<ShownRecord> NextMatch => _isBackwards ? _found.Last! : _found.First!;
 
     /// <summary>
     /// Returns the next offset range to read. Ranges grow, so that a long search takes few steps and a short one reads
@@ -119,7 +119,7 @@ internal sealed class PartitionSearch(
         _bytesRead += record.Bytes;
         if (query.Filter.Accepts(record))
         {
-            var match = record.Cut(query.MaxText);
+            var match = record.Truncate(query.MaxText);
             memory?.Grow(EstimateMemory(match));
             _found.AddLast(match);
             _foundBytes += record.Bytes;
@@ -134,10 +134,10 @@ internal sealed class PartitionSearch(
                 _reachedTime = record.Time;
             }
 
-            return !query.IsEnough(_found.Count, _foundBytes);
+            return !query.IsLimitReached(_found.Count, _foundBytes);
         }
 
-        while (_found.First is { } oldest && query.IsEnough(_found.Count - 1, _foundBytes - oldest.Value.Bytes))
+        while (_found.First is { } oldest && query.IsLimitReached(_found.Count - 1, _foundBytes - oldest.Value.Bytes))
         {
             memory?.Shrink(EstimateMemory(oldest.Value));
             _evictedEndOffset = RemoveFound(oldest).Offset + 1;
@@ -163,7 +163,7 @@ internal sealed class PartitionSearch(
                 _reachedTime = _oldestTimeRead;
             }
         }
-        else if (!query.IsEnough(_found.Count, _foundBytes))
+        else if (!query.IsLimitReached(_found.Count, _foundBytes))
         {
             _low = Math.Max(_low, _window.To);
         }
@@ -187,7 +187,7 @@ internal sealed class PartitionSearch(
         }
     }
 
-    public ShownRecord Take() => RemoveFound(First);
+    public ShownRecord Take() => RemoveFound(NextMatch);
 
     private static long EstimateMemory(ShownRecord record)
     {

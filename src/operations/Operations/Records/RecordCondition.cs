@@ -39,11 +39,11 @@ public sealed class RecordCondition
     }
 
     /// <summary>Whether the condition needs a key or value of the record that could not be decoded.</summary>
-    internal bool NeedsUnread(ShownRecord record)
+    internal bool DependsOnUndecodedPart(ShownRecord record)
     {
         using var parts = new RecordValues(record);
         _ = _root.Holds(parts);
-        return parts.HasMetUnread;
+        return parts.HasAccessedUndecodedPart;
     }
 
     public override string ToString() => Text;

@@ -109,7 +109,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             return null;
         }
 
-        return Texts.Read(value) ?? $"0x{Convert.ToHexStringLower(value)}";
+        return Texts.DecodeIfReadable(value) ?? $"0x{Convert.ToHexStringLower(value)}";
     }
 
     private async ValueTask<TopicMask> GetOrLoadMaskAsync(string topic, MaskRules rules, CancellationToken cancellation)
@@ -313,12 +313,12 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private static ShownPart DecodeWithGuessedFormat(byte[] bytes)
     {
         var json = RecordJson.Trim(bytes);
-        if (IsJson(json) && Texts.Read(json) is { } jsonText)
+        if (IsJson(json) && Texts.DecodeIfReadable(json) is { } jsonText)
         {
             return new ShownPart(PartFormat.Json, jsonText, bytes.Length);
         }
 
-        if (Texts.Read(bytes) is { } text)
+        if (Texts.DecodeIfReadable(bytes) is { } text)
         {
             return new ShownPart(PartFormat.Text, text, bytes.Length);
         }

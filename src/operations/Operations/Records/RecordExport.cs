@@ -15,7 +15,7 @@ public static class RecordExport
     /// </summary>
     private const string FormulaStarts = "=+-@\uff1d\uff0b\uff0d\uff20";
 
-    private static readonly JsonWriterOptions Lenient = new()
+    private static readonly JsonWriterOptions NonValidatingOptions = new()
     {
         Encoder = RecordDecoder.PlainJson.Encoder,
         SkipValidation = true,
@@ -28,7 +28,7 @@ public static class RecordExport
     public static string JsonLine(ShownRecord record)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(buffer, Lenient))
+        using (var json = new Utf8JsonWriter(buffer, NonValidatingOptions))
         {
             json.WriteStartObject();
             json.WriteString("topic", record.Topic);

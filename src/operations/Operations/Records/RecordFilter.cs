@@ -46,7 +46,7 @@ public sealed record RecordFilter(
         // Apply only the criteria that do not depend on an undecoded part.
         var key = isKeyUnread ? null : Key;
         var value = isValueUnread ? null : Value;
-        var condition = Condition?.NeedsUnread(record) == true ? null : Condition;
+        var condition = Condition?.DependsOnUndecodedPart(record) == true ? null : Condition;
         var decidable = this with { Key = key, Value = value, Condition = condition };
         return decidable.Matches(record);
     }

@@ -54,7 +54,7 @@ public sealed record RecordQuery(string Topic)
     /// <summary>Where an earlier search ended (<see cref="RecordPage.Next"/>), for the records that follow.</summary>
     public IReadOnlyDictionary<int, long>? From { get; init; }
 
-    internal bool IsEnough(int records, long bytes) => records >= MaxRecords || bytes >= MaxBytes;
+    internal bool IsLimitReached(int records, long bytes) => records >= MaxRecords || bytes >= MaxBytes;
 }
 
 /// <summary>Why a search ended.</summary>

@@ -45,7 +45,7 @@ internal sealed class RecordSearch(
     private long _recordsRead;
     private long _bytesRead;
 
-    private bool HasEnough => query.IsEnough(_found.Count, _foundBytes);
+    private bool HasEnough => query.IsLimitReached(_found.Count, _foundBytes);
 
     public async Task<RecordPage> RunAsync(CancellationToken cancellation, CancellationToken stop)
     {
@@ -54,7 +54,7 @@ internal sealed class RecordSearch(
         {
             while (!HasEnough && ChooseNextPartition(_partitions.Values) is { } next)
             {
-                if (next.HasFound)
+                if (next.HasMatches)
                 {
                     TakeNextRecord(next);
                 }
@@ -73,13 +73,13 @@ internal sealed class RecordSearch(
 
             // Return all that was found, although the unsearched part may hold records that sort before them.
             while (!HasEnough
-                && ChooseNextPartition(_partitions.Values.Where(partition => partition.HasFound)) is { } next)
+                && ChooseNextPartition(_partitions.Values.Where(partition => partition.HasMatches)) is { } next)
             {
                 TakeNextRecord(next);
             }
         }
 
-        var nextOffsets = _partitions.ToDictionary(partition => partition.Key, partition => partition.Value.Next);
+        var nextOffsets = _partitions.ToDictionary(partition => partition.Key, partition => partition.Value.ResumeOffset);
         return new RecordPage(CreateProgress(_found), GetEndReason(), nextOffsets, bounds.Unavailable, bounds.Guess);
     }
 
@@ -97,7 +97,7 @@ internal sealed class RecordSearch(
     private Task ReadNextRangesAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        var partitionsToRead = _partitions.Values.Where(partition => !partition.HasFound && !partition.IsSearched)
+        var partitionsToRead = _partitions.Values.Where(partition => !partition.HasMatches && !partition.IsSearched)
             .ToList();
         var firstSize = (FirstRecords / _partitions.Count) + 1;
         if (query.Filter.IsEmpty)
@@ -146,7 +146,7 @@ internal sealed class RecordSearch(
 
     private SearchProgress CreateProgress(IReadOnlyList<ShownRecord> found)
     {
-        var offsetsLeft = _partitions.Values.Sum(partition => partition.Left);
+        var offsetsLeft = _partitions.Values.Sum(partition => partition.RemainingOffsets);
         var searchedShare = 1 - ((double)offsetsLeft / Math.Max(1, _totalOffsets));
         return new(_recordsRead, _bytesRead, searchedShare, Stopwatch.GetElapsedTime(_startTimestamp), found);
     }
@@ -157,7 +157,7 @@ internal sealed class RecordSearch(
     private PartitionSearch? ChooseNextPartition(IEnumerable<PartitionSearch> searches)
     {
         PartitionSearch? chosen = null;
-        foreach (var search in searches.Where(search => search.HasFound || !search.IsSearched))
+        foreach (var search in searches.Where(search => search.HasMatches || !search.IsSearched))
         {
             if (search.Time is not { } time)
             {

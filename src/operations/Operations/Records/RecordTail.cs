@@ -16,7 +16,7 @@ public sealed record TailStep(IReadOnlyList<ShownRecord> Records, long Arrived, 
 public sealed class RecordTail : IAsyncDisposable
 {
     /// <summary>The interval between two checks for new records.</summary>
-    internal static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+    internal static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
@@ -50,7 +50,7 @@ public sealed class RecordTail : IAsyncDisposable
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<TailStep> NextAsync(CancellationToken cancellation = default)
     {
-        for (var waited = TimeSpan.Zero; waited < MaxWait; waited += Pause)
+        for (var waited = TimeSpan.Zero; waited < MaxWait; waited += PollInterval)
         {
             var ends =
                 await _reader.ReadEndOffsetsAsync(_query.Topic, _positions.Keys, cancellation).ConfigureAwait(false);
@@ -61,7 +61,7 @@ public sealed class RecordTail : IAsyncDisposable
                     .ConfigureAwait(false);
             }
 
-            await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
 
         return new TailStep([], Arrived: 0, Searched: 0);
@@ -88,7 +88,7 @@ public sealed class RecordTail : IAsyncDisposable
                 bytes += record.Bytes;
                 if (_query.Filter.Accepts(record))
                 {
-                    records.Add(record.Cut(_query.MaxText));
+                    records.Add(record.Truncate(_query.MaxText));
                 }
 
                 return true;

@@ -56,7 +56,7 @@ public sealed record ShownRecord(
     /// <summary>Whether the key, the value or a header was truncated.</summary>
     public bool IsCut => Key is { IsCut: true } || Value is { IsCut: true } || Headers.Any(header => header.IsCut);
 
-    internal ShownRecord Cut(int length)
+    internal ShownRecord Truncate(int length)
     {
         if (length == int.MaxValue)
         {
@@ -65,9 +65,9 @@ public sealed record ShownRecord(
 
         return this with
         {
-            Key = Key?.Cut(length),
-            Value = Value?.Cut(length),
-            Headers = [.. Headers.Select(header => header.Cut(length))],
+            Key = Key?.Truncate(length),
+            Value = Value?.Truncate(length),
+            Headers = [.. Headers.Select(header => header.Truncate(length))],
         };
     }
 }
@@ -120,14 +120,14 @@ public sealed record ShownPart(PartFormat Format, string Text, int Bytes)
         JsonDocument.Parse(
             RecordJson.Repair(Encoding.UTF8.GetBytes(Text)), new JsonDocumentOptions { MaxDepth = 1000 });
 
-    internal ShownPart Cut(int length) =>
+    internal ShownPart Truncate(int length) =>
         Text.Length <= length ? this : this with { Text = Texts.Cut(Text, length), Hex = null, IsCut = true };
 }
 
 /// <param name="Value">Null where the header has none.</param>
 public sealed record ShownHeader(string Name, string? Value, bool IsCut = false)
 {
-    internal ShownHeader Cut(int length) =>
+    internal ShownHeader Truncate(int length) =>
         Value is null || Value.Length <= length ? this : this with { Value = Texts.Cut(Value, length), IsCut = true };
 }
 
@@ -147,7 +147,7 @@ internal static partial class Texts
     /// Decodes UTF-8; null if the bytes are not readable text. Terminal colour codes are allowed, because logs have
     /// them.
     /// </summary>
-    public static string? Read(ReadOnlySpan<byte> bytes) =>
+    public static string? DecodeIfReadable(ReadOnlySpan<byte> bytes) =>
         !HasControlCharacters(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
 
     /// <summary>

@@ -106,7 +106,7 @@ public sealed class TopicReader(
                 await _decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
             if (query.Filter.Accepts(record))
             {
-                yield return record.Cut(query.MaxText);
+                yield return record.Truncate(query.MaxText);
                 recordsLeft--;
                 if (recordsLeft == 0)
                 {
@@ -207,7 +207,7 @@ public sealed class TopicReader(
                 NarrowRange(offsetsAtSince[partition] ?? to, to);
             }
 
-            if (query.MayGuess && !limits.IsLikely(partition, existing.Count))
+            if (query.MayGuess && !limits.IsLikelyPartition(partition, existing.Count))
             {
                 NarrowByGuess(SearchGuess.Key, from);
             }

@@ -9,7 +9,7 @@ public sealed class RegistrySetting
     private RegistrySetting(string path, string requestName, string responseName, IReadOnlyList<string> values)
     {
         Path = path;
-        Asked = requestName;
+        RequestPropertyName = requestName;
         Responded = responseName;
         Values = values;
     }
@@ -30,7 +30,7 @@ public sealed class RegistrySetting
     internal string Path { get; }
 
     /// <summary>The setting's JSON property name in requests.</summary>
-    internal string Asked { get; }
+    internal string RequestPropertyName { get; }
 
     /// <summary>The setting's JSON property name in responses.</summary>
     public string Responded { get; }

@@ -193,7 +193,7 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             path += "?force=true";
         }
 
-        var body = new JsonObject { [setting.Asked] = value };
+        var body = new JsonObject { [setting.RequestPropertyName] = value };
         await _service.SendAsync(HttpMethod.Put, path, body, cancellation).ConfigureAwait(false);
     }
 

@@ -24,7 +24,7 @@ public static partial class SqlScript
             {
                 EndStatement(at + 1);
             }
-            else if (scanner is { Last: '\0', Place: SqlRegion.Code })
+            else if (scanner is { LastSignificantChar: '\0', Region: SqlRegion.Code })
             {
                 start = at + 1;
             }
@@ -32,7 +32,7 @@ public static partial class SqlScript
 
         // An unterminated block comment may have swallowed later statements. Return it as a statement, so that the
         // server reports the error.
-        if (scanner.Last != '\0' || scanner.Place == SqlRegion.BlockComment)
+        if (scanner.LastSignificantChar != '\0' || scanner.Region == SqlRegion.BlockComment)
         {
             EndStatement(text.Length);
         }

@@ -19,7 +19,7 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     private readonly SqlStatement _table = SqlNames.QuoteForStatement(project.Table);
 
     /// <summary>Whether the history table is known to exist. If it does not exist, no migration has run.</summary>
-    private bool _exists;
+    private bool _tableExists;
 
     public async Task CreateAsync()
     {
@@ -56,12 +56,12 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
     /// <returns>The history row of the version, or null if that migration never ran.</returns>
     public async Task<MigrationRun?> FindAsync(string version)
     {
-        if (!_exists)
+        if (!_tableExists)
         {
-            _exists = await ExistsAsync();
+            _tableExists = await ExistsAsync();
         }
 
-        if (!_exists)
+        if (!_tableExists)
         {
             return null;
         }

@@ -26,7 +26,7 @@ internal sealed partial class MigrationProject
     /// <summary>The folder that contains the migration files.</summary>
     public string Folder { get; }
 
-    private static readonly KnownKeys Known = new(
+    private static readonly KnownKeys KnownSettings = new(
     [
         "ksql.server.url",
         "ksql.auth.basic.username",
@@ -98,7 +98,7 @@ internal sealed partial class MigrationProject
     /// <exception cref="CommandException">The file cannot be read.</exception>
     public static MigrationProject Open(string configFile, Action<string> warn) => TranslateFileErrors(() =>
     {
-        var settings = UserFiles.ReadSettings(configFile, warn, Known);
+        var settings = UserFiles.ReadSettings(configFile, warn, KnownSettings);
         var folder = settings.GetValueOrDefault("ksql.migrations.dir.override");
         if (string.IsNullOrEmpty(folder))
         {

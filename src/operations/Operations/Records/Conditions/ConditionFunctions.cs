@@ -7,7 +7,7 @@ namespace Milena.Operations.Records.Conditions;
 internal static class ConditionFunctions
 {
     /// <summary>Each function's names, its least and greatest number of arguments, and its implementation.</summary>
-    private static readonly (string[] Names, int Fewest, int Max, Func<IReadOnlyList<ConditionValue?>, ConditionValue?> Function)[] All =
+    private static readonly (string[] Names, int Fewest, int Max, Func<IReadOnlyList<ConditionValue?>, ConditionValue?> Function)[] Definitions =
     [
         (["LOWER", "LCASE"], 1, 1, values => MapText(values, text => text.ToLowerInvariant())),
         (["UPPER", "UCASE"], 1, 1, values => MapText(values, text => text.ToUpperInvariant())),
@@ -28,11 +28,11 @@ internal static class ConditionFunctions
     /// <exception cref="FormatException">The function is unknown, or the argument count is wrong.</exception>
     public static Expression Call(string name, IReadOnlyList<Expression> arguments)
     {
-        var found = All.FirstOrDefault(entry => entry.Names.Contains(name, StringComparer.OrdinalIgnoreCase));
+        var found = Definitions.FirstOrDefault(entry => entry.Names.Contains(name, StringComparer.OrdinalIgnoreCase));
         if (found.Function is null)
         {
             throw new FormatException(
-                $"Conditions have no function {name}. They have {string.Join(", ", All.Select(entry => entry.Names[0]))}.");
+                $"Conditions have no function {name}. They have {string.Join(", ", Definitions.Select(entry => entry.Names[0]))}.");
         }
 
         if (arguments.Count < found.Fewest || arguments.Count > found.Max)

@@ -67,7 +67,7 @@ internal sealed class ConditionLimits
     /// Whether a default partitioner maps one of the searched keys to this partition, given the current partition
     /// count. True if the condition names no keys.
     /// </summary>
-    public bool IsLikely(int partition, int partitions) =>
+    public bool IsLikelyPartition(int partition, int partitions) =>
         _keys?.Exists(key => CommonPartitioners.Any(choose => choose("", key, hasKey: true, partitions) == partition))
         ?? true;
 

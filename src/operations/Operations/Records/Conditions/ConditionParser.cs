@@ -17,7 +17,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
     public Expression Read()
     {
-        if (All.Length > MaxLength)
+        if (Input.Length > MaxLength)
         {
             throw new FormatException($"The condition has more than {MaxLength} characters.");
         }
@@ -46,7 +46,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var isConditionNext = char.IsLetterOrDigit(next) || next is '(' or '"' or '`' or '\'';
         if (!isConditionNext)
         {
-            At = 0;
+            Position = 0;
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             }
             else if (Peek() is '+' or '-')
             {
-                left = new Arithmetic(All[At++].ToString(), left, ReadProduct(isRightOperand));
+                left = new Arithmetic(Input[Position++].ToString(), left, ReadProduct(isRightOperand));
             }
             else
             {
@@ -166,7 +166,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var left = ReadValue(isRightOperand);
         while (Peek() is '*' or '/' or '%')
         {
-            left = new Arithmetic(All[At++].ToString(), left, ReadValue(isRightOperand));
+            left = new Arithmetic(Input[Position++].ToString(), left, ReadValue(isRightOperand));
         }
 
         return left;
@@ -177,7 +177,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var first = Peek();
         if (first == '(')
         {
-            At++;
+            Position++;
             return ReadNested(ReadToClosingParenthesis);
         }
 
@@ -219,13 +219,13 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     /// <returns>Null if there is no number here. Field names can also begin with a digit.</returns>
     private Literal? TryReadNumber()
     {
-        var end = At;
-        while (end < All.Length && CanBePartOfNumber(end))
+        var end = Position;
+        while (end < Input.Length && CanBePartOfNumber(end))
         {
             end++;
         }
 
-        var word = All[At..end];
+        var word = Input[Position..end];
         var isEmptyOrName = word is [] or [>= 'A', ..];
         if (isEmptyOrName
             || !double.TryParse(word, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
@@ -234,18 +234,18 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             return null;
         }
 
-        At = end;
+        Position = end;
         return new Literal(new ConditionValue(word, IsNumber: true));
     }
 
     private bool CanBePartOfNumber(int index)
     {
-        if (All[index] is '-' or '+')
+        if (Input[index] is '-' or '+')
         {
-            return index == At || All[index - 1] is 'e' or 'E';
+            return index == Position || Input[index - 1] is 'e' or 'E';
         }
 
-        return char.IsLetterOrDigit(All[index]) || All[index] == '.';
+        return char.IsLetterOrDigit(Input[index]) || Input[index] == '.';
     }
 
     /// <summary>A field, or the call of a function.</summary>
@@ -255,17 +255,17 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         var path = new List<PathStep> { new(ReadName(expected)) };
         if (Peek() == '(' && path[0].Name is { } function)
         {
-            At++;
+            Position++;
             return ReadNested(() => ConditionFunctions.Call(function, TryReadSymbol(")") ? [] : ReadList()));
         }
 
         while (true)
         {
-            if (TryReadSymbol("->") || (At < All.Length && All[At] == '.' && TryReadSymbol(".")))
+            if (TryReadSymbol("->") || (Position < Input.Length && Input[Position] == '.' && TryReadSymbol(".")))
             {
                 path.Add(new PathStep(ReadName("the name of a field")));
             }
-            else if (At < All.Length && All[At] == '[')
+            else if (Position < Input.Length && Input[Position] == '[')
             {
                 path.Add(new PathStep(null, ReadArrayIndex()));
             }
@@ -278,15 +278,15 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
     private int ReadArrayIndex()
     {
-        var end = All.IndexOf(']', At);
+        var end = Input.IndexOf(']', Position);
         if (end <= 0
             || !int.TryParse(
-                All.AsSpan(At + 1, end - At - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
+                Input.AsSpan(Position + 1, end - Position - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
         {
             throw CreateSyntaxError("the index of an item, such as [0]");
         }
 
-        At = end + 1;
+        Position = end + 1;
         return index;
     }
 
@@ -297,25 +297,25 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             return ReadQuoted();
         }
 
-        var start = At;
-        while (At < All.Length && IsPartOfName(At))
+        var start = Position;
+        while (Position < Input.Length && IsPartOfName(Position))
         {
-            At++;
+            Position++;
         }
 
-        if (At <= start)
+        if (Position <= start)
         {
             throw CreateSyntaxError(expected);
         }
 
-        return All[start..At];
+        return Input[start..Position];
     }
 
-    private bool IsPartOfName(int index) => All[index] switch
+    private bool IsPartOfName(int index) => Input[index] switch
     {
         '_' or '@' or '$' => true,
-        '-' => !All.AsSpan(index).StartsWith("->", StringComparison.Ordinal),
-        _ => char.IsLetterOrDigit(All[index]),
+        '-' => !Input.AsSpan(index).StartsWith("->", StringComparison.Ordinal),
+        _ => char.IsLetterOrDigit(Input[index]),
     };
 
     /// <summary>Values with commas between them, up to the closing parenthesis.</summary>

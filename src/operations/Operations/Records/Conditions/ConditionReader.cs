@@ -7,27 +7,27 @@ internal abstract class ConditionReader(string text)
 {
     private const int MaxExcerptLength = 20;
 
-    protected string All { get; } = text;
+    protected string Input { get; } = text;
 
-    protected int At { get; set; }
+    protected int Position { get; set; }
 
     /// <summary>Reads a quoted string. Inside it, a doubled quote stands for one.</summary>
     protected string ReadQuoted()
     {
-        var start = At;
-        var quote = All[At++];
+        var start = Position;
+        var quote = Input[Position++];
         var content = new StringBuilder();
-        while (At < All.Length)
+        while (Position < Input.Length)
         {
-            var next = All[At++];
+            var next = Input[Position++];
             if (next != quote)
             {
                 content.Append(next);
             }
-            else if (At < All.Length && All[At] == quote)
+            else if (Position < Input.Length && Input[Position] == quote)
             {
                 content.Append(quote);
-                At++;
+                Position++;
             }
             else
             {
@@ -42,50 +42,50 @@ internal abstract class ConditionReader(string text)
     /// <summary>Skips whitespace and returns the next character, or NUL at the end of the input.</summary>
     protected char Peek()
     {
-        while (At < All.Length && char.IsWhiteSpace(All[At]))
+        while (Position < Input.Length && char.IsWhiteSpace(Input[Position]))
         {
-            At++;
+            Position++;
         }
 
-        return At < All.Length ? All[At] : '\0';
+        return Position < Input.Length ? Input[Position] : '\0';
     }
 
     protected bool TryReadSymbol(string sign)
     {
         Peek();
-        if (!All.AsSpan(At).StartsWith(sign, StringComparison.Ordinal))
+        if (!Input.AsSpan(Position).StartsWith(sign, StringComparison.Ordinal))
         {
             return false;
         }
 
-        At += sign.Length;
+        Position += sign.Length;
         return true;
     }
 
     protected bool TryReadKeyword(string word)
     {
         Peek();
-        var end = At + word.Length;
-        var continuesAsName = end < All.Length && (char.IsLetterOrDigit(All[end]) || All[end] is '_' or '.' or '[');
-        if (!All.AsSpan(At).StartsWith(word, StringComparison.OrdinalIgnoreCase) || continuesAsName)
+        var end = Position + word.Length;
+        var continuesAsName = end < Input.Length && (char.IsLetterOrDigit(Input[end]) || Input[end] is '_' or '.' or '[');
+        if (!Input.AsSpan(Position).StartsWith(word, StringComparison.OrdinalIgnoreCase) || continuesAsName)
         {
             return false;
         }
 
-        At = end;
+        Position = end;
         return true;
     }
 
     protected FormatException CreateSyntaxError(string what, int? at = null)
     {
         Peek();
-        var start = at ?? At;
-        if (start >= All.Length)
+        var start = at ?? Position;
+        if (start >= Input.Length)
         {
             return new FormatException($"The condition ends where {what} is expected.");
         }
 
-        var excerpt = Texts.Cut(All[start..], Math.Min(MaxExcerptLength, All.Length - start));
+        var excerpt = Texts.Cut(Input[start..], Math.Min(MaxExcerptLength, Input.Length - start));
         return new FormatException(
             $"At character {start + 1} of the condition, '{excerpt}' stands where {what} is expected.");
     }

@@ -11,7 +11,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
     private readonly Dictionary<ShownPart, JsonDocument?> _documents = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>Whether a path has led into a key or value that could not be decoded.</summary>
-    public bool HasMetUnread { get; private set; }
+    public bool HasAccessedUndecodedPart { get; private set; }
 
     /// <returns>Null if the value is missing or null.</returns>
     public ConditionValue? Find(IReadOnlyList<PathStep> path) => path[0].Name?.ToLowerInvariant() switch
@@ -43,7 +43,7 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
             return null;
         }
 
-        HasMetUnread |= part.IsUnread;
+        HasAccessedUndecodedPart |= part.IsUnread;
         if (stepIndex == path.Count)
         {
             return ConditionValue.Of(part.Text);

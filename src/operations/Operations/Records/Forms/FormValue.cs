@@ -9,12 +9,12 @@ public sealed class FormValue
     /// <summary>
     /// Limits how many values are created at once. Further objects of a large or recursive schema start collapsed.
     /// </summary>
-    private const int MaxOpened = 1000;
+    private const int MaxValuesPerExpansion = 1000;
 
     private const int MaxDepth = 30;
 
     private readonly int _depth;
-    private Opened _opened;
+    private Opened _createdValues;
     private FormValue? _chosen;
 
     public FormValue(SchemaField field)
@@ -25,7 +25,7 @@ public sealed class FormValue
     private FormValue(SchemaField field, Opened createdValues, int depth)
     {
         Field = field;
-        _opened = createdValues;
+        _createdValues = createdValues;
         _depth = depth;
         createdValues.Count++;
         Text = field.Kind switch
@@ -34,7 +34,7 @@ public sealed class FormValue
             FieldKind.Choice when !field.IsOptional => field.Choices.FirstOrDefault() ?? "",
             _ => ""
         };
-        var isWithinLimits = createdValues.Count < MaxOpened && depth < MaxDepth;
+        var isWithinLimits = createdValues.Count < MaxValuesPerExpansion && depth < MaxDepth;
         if (field.Kind == FieldKind.Object && !field.IsOptional && isWithinLimits)
         {
             CreateParts();
@@ -78,7 +78,7 @@ public sealed class FormValue
     }
 
     /// <summary>For a union, the value of the selected branch.</summary>
-    public FormValue Chosen => _chosen ??= new FormValue(Field.Parts[Branch], _opened, _depth + 1);
+    public FormValue Chosen => _chosen ??= new FormValue(Field.Parts[Branch], _createdValues, _depth + 1);
 
     /// <summary>Whether an object is present. An absent object has no parts to fill in.</summary>
     public bool IsGiven { get; private set; }
@@ -90,7 +90,7 @@ public sealed class FormValue
     public void Give(bool isGiven)
     {
         Parts.Clear();
-        _opened = new Opened();
+        _createdValues = new Opened();
         IsGiven = false;
         if (isGiven)
         {
@@ -101,7 +101,7 @@ public sealed class FormValue
     /// <summary>Adds a value to a list or map.</summary>
     public FormValue Add()
     {
-        var added = new FormValue(Field.Parts[0], _opened, _depth + 1);
+        var added = new FormValue(Field.Parts[0], _createdValues, _depth + 1);
         Parts.Add(added);
         return added;
     }
@@ -260,7 +260,7 @@ public sealed class FormValue
         IsGiven = true;
         foreach (var part in Field.Parts)
         {
-            Parts.Add(new FormValue(part, _opened, _depth + 1));
+            Parts.Add(new FormValue(part, _createdValues, _depth + 1));
         }
     }
 

@@ -62,14 +62,14 @@ internal sealed class FieldRule
         _pathSuffix = $".{Normalize(path)}";
         _lastName = names[^1];
         Part = names[0] is "key" or "value" or "headers" ? names[0] : null;
-        IsWhole = Part is not null && names.Length == 1;
+        MasksWholePart = Part is not null && names.Length == 1;
     }
 
     /// <summary><c>key</c>, <c>value</c> or <c>headers</c>; null if the rule applies to all three.</summary>
     public string? Part { get; }
 
     /// <summary>Whether the rule masks the entire key, value or headers instead of one field.</summary>
-    public bool IsWhole { get; }
+    public bool MasksWholePart { get; }
 
     public static string Normalize(string name) =>
         name.Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal).ToLowerInvariant();

@@ -15,7 +15,7 @@ internal sealed class PartMask(
     string name, List<FieldRule> fields, HashSet<string> tags, RegisteredSchema? newest, string? problem)
 {
     private const string Masked = $"\"{MaskRules.Sign}\"";
-    private const string NoFields = "All is masked, because the data cannot be read as fields.";
+    private const string UnstructuredDataMessage = "All is masked, because the data cannot be read as fields.";
 
     /// <summary>The newest schema's shapes by Protobuf message name. Other formats use a single empty key.</summary>
     private readonly ConcurrentDictionary<string, SchemaShape?> _newestShapes = new();
@@ -29,7 +29,7 @@ internal sealed class PartMask(
             return null;
         }
 
-        if (problem is not null || fields.Exists(rule => rule.IsWhole))
+        if (problem is not null || fields.Exists(rule => rule.MasksWholePart))
         {
             return MaskEntirely(part, problem);
         }
@@ -37,7 +37,7 @@ internal sealed class PartMask(
         if (part.IsUnread && (tags.Count > 0 || fields.Count > 0))
         {
             // Replace the decoder's error message too, because it may quote a masked value.
-            return MaskEntirely(part, NoFields);
+            return MaskEntirely(part, UnstructuredDataMessage);
         }
 
         var newestShape = _newestShapes.GetOrAdd(part.Shape?.Message ?? "", CreateNewestShape);
@@ -56,7 +56,7 @@ internal sealed class PartMask(
                 return null;
             }
 
-            return MaskEntirely(part, NoFields);
+            return MaskEntirely(part, UnstructuredDataMessage);
         }
 
         using var json = part.ParseJson();

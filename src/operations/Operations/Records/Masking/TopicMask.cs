@@ -59,7 +59,7 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
     public ShownHeader Apply(ShownHeader header)
     {
         var isMasked = headers.Exists(rule =>
-            rule.IsWhole
+            rule.MasksWholePart
                 || rule.MatchesPath($".headers.{FieldRule.Normalize(header.Name)}")
                 || rule.MayBeIn(header.Value ?? ""));
         return isMasked ? header with { Value = MaskRules.Sign } : header;

@@ -5,17 +5,17 @@ namespace Milena.Operations.Records.Shapes;
 /// </summary>
 internal sealed class FieldShape
 {
-    private FieldShape[]? _all;
+    private FieldShape[]? _applicableShapes;
 
     /// <summary>
     /// Other shapes that apply at the same location: a field's type, the branches of a union, or the items of an array.
     /// </summary>
-    public List<FieldShape> Same { get; } = [];
+    public List<FieldShape> CoLocatedShapes { get; } = [];
 
     public Dictionary<string, FieldShape> Members { get; } = [];
 
     /// <summary>The shape of members with other names, such as the values of a map; null if there is none.</summary>
-    public FieldShape? Others { get; set; }
+    public FieldShape? AdditionalMembers { get; set; }
 
     public List<string> Tags { get; } = [];
 
@@ -30,8 +30,8 @@ internal sealed class FieldShape
     /// </summary>
     public int? DecimalScale { get; set; }
 
-    /// <summary>This shape and all shapes reachable through <see cref="Same"/>.</summary>
-    public FieldShape[] All => _all ??= CollectReachableShapes();
+    /// <summary>This shape and all shapes reachable through <see cref="CoLocatedShapes"/>.</summary>
+    public FieldShape[] ApplicableShapes => _applicableShapes ??= CollectReachableShapes();
 
     private FieldShape[] CollectReachableShapes()
     {
@@ -39,7 +39,7 @@ internal sealed class FieldShape
         var pending = new Stack<FieldShape>([this]);
         while (pending.TryPop(out var shape))
         {
-            foreach (var coLocated in shape.Same)
+            foreach (var coLocated in shape.CoLocatedShapes)
             {
                 if (all.Add(coLocated))
                 {

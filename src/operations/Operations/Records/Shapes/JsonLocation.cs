@@ -30,7 +30,7 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
         using (var writer = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
             CopyValue(
-                new JsonLocation(Parent: null, Name: null, Index: 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, writer);
+                new JsonLocation(Parent: null, Name: null, Index: 0, [.. schemas.SelectMany(schema => schema.Root.ApplicableShapes)]), json, writer);
         }
 
         return isChanged ? buffer.WrittenMemory : default;
@@ -77,9 +77,9 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
         FieldShape[] shapes = [];
         foreach (var shape in Shapes)
         {
-            if ((shape.Members.GetValueOrDefault(name) ?? shape.Others) is { } member)
+            if ((shape.Members.GetValueOrDefault(name) ?? shape.AdditionalMembers) is { } member)
             {
-                shapes = shapes.Length == 0 ? member.All : [.. shapes.Union(member.All)];
+                shapes = shapes.Length == 0 ? member.ApplicableShapes : [.. shapes.Union(member.ApplicableShapes)];
             }
         }
 

@@ -93,7 +93,7 @@ internal sealed class SchemaShape
                 break;
             case AvroField field:
                 shape.Tags.AddRange(ReadStrings(field.Properties.GetValueOrDefault(TagsMember)));
-                shape.Same.Add(GetOrAddShape(field.Type));
+                shape.CoLocatedShapes.Add(GetOrAddShape(field.Type));
                 break;
             case ProtoShape message:
                 FillProtobuf(shape, message);
@@ -102,11 +102,11 @@ internal sealed class SchemaShape
                 shape.Tags.AddRange(field.Tags);
                 if (field.IsMap)
                 {
-                    shape.Others = GetOrAddShape(field.Message!.Fields[1]);
+                    shape.AdditionalMembers = GetOrAddShape(field.Message!.Fields[1]);
                 }
                 else if (field.Message is { } inner)
                 {
-                    shape.Same.Add(GetOrAddShape(inner));
+                    shape.CoLocatedShapes.Add(GetOrAddShape(inner));
                 }
 
                 break;
@@ -121,11 +121,11 @@ internal sealed class SchemaShape
         shape.Tags.AddRange(ReadStrings(type.Properties.GetValueOrDefault(TagsMember)));
         if (type.Kind == AvroKind.Map)
         {
-            shape.Others = GetOrAddShape(type.Parts[0]);
+            shape.AdditionalMembers = GetOrAddShape(type.Parts[0]);
         }
         else
         {
-            shape.Same.AddRange(type.Parts.Select(GetOrAddShape));
+            shape.CoLocatedShapes.AddRange(type.Parts.Select(GetOrAddShape));
         }
 
         foreach (var field in type.Fields)
@@ -184,11 +184,11 @@ internal sealed class SchemaShape
                 .SelectMany(data => data is { Kind: JsonKind.Array } ? data.Items : [data!]),
             .. GetSubschemas("dependentSchemas").Concat(GetSubschemas("dependencies")),
         ];
-        shape.Same.AddRange(subschemas.OfType<JsonData>().Select(GetOrAddShape));
+        shape.CoLocatedShapes.AddRange(subschemas.OfType<JsonData>().Select(GetOrAddShape));
         // The patterns are not evaluated. Each pattern's schema is assumed to apply to every member.
-        shape.Same.AddRange(
-            GetSubschemas("patternProperties").Select(member => new FieldShape { Others = GetOrAddShape(member) }));
-        shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } additionalProperties
+        shape.CoLocatedShapes.AddRange(
+            GetSubschemas("patternProperties").Select(member => new FieldShape { AdditionalMembers = GetOrAddShape(member) }));
+        shape.AdditionalMembers = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } additionalProperties
             ? GetOrAddShape(additionalProperties)
             : null;
         foreach (var (name, member) in json["properties"]?.Members ?? [])
