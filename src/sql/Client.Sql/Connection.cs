@@ -18,7 +18,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     public const string KsqlJson = "application/vnd.ksql.v1+json";
 
     /// <summary>ksqlDB's code for "only over HTTP/2".</summary>
-    private const int OnlyHttp2 = 40004;
+    private const int Http2RequiredErrorCode = 40004;
 
     private const int MaxErrorBytes = 4 << 20;
 
@@ -31,7 +31,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     public long LastCommand => Interlocked.Read(ref _lastCommand);
 
     /// <summary>Caches the column descriptions of the streams and tables that this client has inserted into.</summary>
-    public ConcurrentDictionary<string, JsonElement> Fields { get; } = new();
+    public ConcurrentDictionary<string, JsonElement> ColumnsBySource { get; } = new();
 
     /// <summary>
     /// The timeout for closing a query. It can be short, because the server also ends the query when the connection
@@ -41,7 +41,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 
     /// <returns>The address without user name and password.</returns>
     /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
-    public static Uri AddressOf(string server)
+    public static Uri ParseServerAddress(string server)
     {
         var url = server.Contains("://", StringComparison.Ordinal) ? server : $"http://{server}";
         if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https"))
@@ -58,7 +58,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
     public static HttpClient Open(string server)
     {
-        var address = AddressOf(server);
+        var address = ParseServerAddress(server);
         var userInfo = Uri.TryCreate(server, UriKind.Absolute, out var serverUri) ? Uri.UnescapeDataString(serverUri.UserInfo) : "";
         var client = HttpClientFactory.CreateClient(
             new HttpHandlerOptions { FollowsRedirects = true, DrainsAbandonedResponses = false },
@@ -81,7 +81,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     }
 
     /// <summary>Atomically raises <see cref="LastCommand"/> to the given sequence number.</summary>
-    public void Executed(long command)
+    public void RecordExecutedCommand(long command)
     {
         for (var seen = LastCommand; command > seen; seen = LastCommand)
         {
@@ -120,7 +120,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
             using (response)
             {
                 var error = await ReadErrorAsync(response, cancellation);
-                if (error.ErrorCode != OnlyHttp2 || http2)
+                if (error.ErrorCode != Http2RequiredErrorCode || http2)
                 {
                     throw error;
                 }
@@ -144,11 +144,11 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
             throw await ReadErrorAsync(response, cancellation);
         }
 
-        return await JsonOfAsync(response, cancellation);
+        return await ReadJsonAsync(response, cancellation);
     }
 
     /// <exception cref="SqlClientException">The response is not JSON.</exception>
-    public static async Task<JsonElement> JsonOfAsync(HttpResponseMessage response, CancellationToken cancellation)
+    public static async Task<JsonElement> ReadJsonAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
         try
         {
@@ -170,7 +170,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 
     /// <param name="error">An object with ksqlDB's <c>error_code</c> and <c>message</c>.</param>
     /// <param name="before">A prefix for the exception's message.</param>
-    public static SqlClientException ErrorOf(JsonElement error, string? before = null)
+    public static SqlClientException CreateException(JsonElement error, string? before = null)
     {
         var errorCode = error.TryGetProperty("error_code", out var code) && code.TryGetInt32(out var number)
             ? number
@@ -189,7 +189,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
             using var document = JsonDocument.Parse(await response.Content.ReadAsByteArrayAsync(cancellation));
             var body = document.RootElement;
             var isSqlError = body.ValueKind == JsonValueKind.Object && body.TryGetProperty("message", out _);
-            return isSqlError ? ErrorOf(body) : CreateNotSqlServerError(response);
+            return isSqlError ? CreateException(body) : CreateNotSqlServerError(response);
         }
         catch (JsonException)
         {

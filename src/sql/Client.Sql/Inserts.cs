@@ -61,10 +61,10 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
 
     private async ValueTask AddRowToBatchAsync<T>(T row, CancellationToken cancellation)
     {
-        if (!connection.Fields.TryGetValue(source, out var fields))
+        if (!connection.ColumnsBySource.TryGetValue(source, out var fields))
         {
             fields = (await client.DescribeAsJsonAsync(source, cancellation)).GetProperty("fields");
-            connection.Fields[source] = fields;
+            connection.ColumnsBySource[source] = fields;
         }
 
         if (_rowsInBatch == 0)
@@ -95,7 +95,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
                 var result = Connection.Parse(line);
                 if (ResponseParser.GetText(result, "status") != "ok")
                 {
-                    throw Connection.ErrorOf(result, FormatRowPrefix(result));
+                    throw Connection.CreateException(result, FormatRowPrefix(result));
                 }
 
                 acknowledged++;
@@ -109,7 +109,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         catch (SqlClientException)
         {
             // Forget the cached columns, because they may have changed.
-            connection.Fields.TryRemove(source, out _);
+            connection.ColumnsBySource.TryRemove(source, out _);
             throw;
         }
 

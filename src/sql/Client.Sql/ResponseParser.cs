@@ -26,7 +26,7 @@ internal static class ResponseParser
 
         if (response.TryGetProperty("commandSequenceNumber", out var number) && number.TryGetInt64(out var command))
         {
-            connection.Executed(command);
+            connection.RecordExecutedCommand(command);
         }
 
         return new SqlResult(

@@ -130,7 +130,7 @@ public sealed class SqlClient : IDisposable
             }
         });
         using var response = await _connection.PostAsync("ksql", request, Connection.KsqlJson, cancellation);
-        var responses = await Connection.JsonOfAsync(response, cancellation);
+        var responses = await Connection.ReadJsonAsync(response, cancellation);
         return [.. responses.EnumerateArray().Select(result => ResponseParser.ParseResult(result, _connection))];
     }
 

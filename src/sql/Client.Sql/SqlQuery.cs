@@ -50,7 +50,7 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
             else if (json.TryGetProperty("message", out _))
             {
                 _hasEnded = true;
-                throw Connection.ErrorOf(json);
+                throw Connection.CreateException(json);
             }
             else if (json.TryGetProperty("warning", out var warning))
             {
@@ -100,7 +100,7 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
             var header = Connection.Parse(line);
             if (!header.TryGetProperty("columnNames", out _))
             {
-                throw Connection.ErrorOf(header);
+                throw Connection.CreateException(header);
             }
 
             return new SqlQuery(connection, response, lines, header);

@@ -9,16 +9,16 @@ internal sealed class SqlScanner
     private char _beforeLast;
 
     /// <summary>The lexical region that the scanner is currently in.</summary>
-    public SqlRegion Place { get; private set; }
+    public SqlRegion Region { get; private set; }
 
     /// <summary>The last character that is neither blank nor comment; '\0' before the first.</summary>
-    public char Last { get; private set; }
+    public char LastSignificantChar { get; private set; }
 
     /// <returns>Whether this is the semicolon that ends a statement.</returns>
     public bool Read(char next)
     {
-        var previousRegion = Place;
-        Place = (previousRegion, _previous, next) switch
+        var previousRegion = Region;
+        Region = (previousRegion, _previous, next) switch
         {
             (SqlRegion.Code, '-', '-') => SqlRegion.LineComment,
             (SqlRegion.Code, '/', '*') => SqlRegion.BlockComment,
@@ -34,23 +34,23 @@ internal sealed class SqlScanner
         if (IsComment(previousRegion))
         {
             // The character that ends a comment must not also start the next one.
-            _previous = Place == previousRegion ? next : '\0';
+            _previous = Region == previousRegion ? next : '\0';
             return false;
         }
 
-        if (IsComment(Place))
+        if (IsComment(Region))
         {
             // The comment's first character was counted as code, so restore Last. Its second character must not count
             // as the start of "*/".
             _previous = '\0';
-            Last = _beforeLast;
+            LastSignificantChar = _beforeLast;
             return false;
         }
 
         if (!char.IsWhiteSpace(next))
         {
-            _beforeLast = Last;
-            Last = next;
+            _beforeLast = LastSignificantChar;
+            LastSignificantChar = next;
         }
 
         return previousRegion == SqlRegion.Code && next == ';';

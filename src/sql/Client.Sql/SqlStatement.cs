@@ -50,17 +50,17 @@ public sealed class SqlStatement
     /// <exception cref="ArgumentException">SQL cannot express the value, or not in this place.</exception>
     public void AppendFormatted<T>(T value)
     {
-        if (_scanner.Place == SqlRegion.Code)
+        if (_scanner.Region == SqlRegion.Code)
         {
             var sql = value is SqlStatement statement ? statement._text.ToString() : FormatLiteral(value);
             // Insert a space if needed: two minus signs would start a comment, and two adjacent strings would merge
             // into one.
-            var needsSpace = sql is ['-' or '\'', ..] && _scanner.Last == sql[0];
+            var needsSpace = sql is ['-' or '\'', ..] && _scanner.LastSignificantChar == sql[0];
             AppendLiteral(needsSpace ? $" {sql}" : sql);
             return;
         }
 
-        var quote = _scanner.Place switch
+        var quote = _scanner.Region switch
         {
             SqlRegion.Text => "'",
             SqlRegion.Name => "`",
@@ -75,13 +75,13 @@ public sealed class SqlStatement
     /// <summary>The text that is sent. It ends with a semicolon.</summary>
     public override string ToString()
     {
-        if (_scanner.Last == ';')
+        if (_scanner.LastSignificantChar == ';')
         {
             return _text.ToString();
         }
 
         // Without a line break, the semicolon would be part of a trailing comment.
-        var lineBreak = _scanner.Place == SqlRegion.LineComment ? "\n" : "";
+        var lineBreak = _scanner.Region == SqlRegion.LineComment ? "\n" : "";
         return $"{_text}{lineBreak};";
     }
 
@@ -130,8 +130,8 @@ public sealed class SqlStatement
             throw new ArgumentException(
                 $"SQL cannot express the number {number.ToString(CultureInfo.InvariantCulture)}."),
         DateTimeOffset time => SqlValues.FormatTime(time),
-        DateTime time => SqlValues.TextOf(time),
-        TimeOnly time => SqlValues.TextOf(time),
+        DateTime time => SqlValues.FormatDateTime(time),
+        TimeOnly time => SqlValues.FormatTimeOfDay(time),
         DateOnly date => date.ToString("O", CultureInfo.InvariantCulture),
         char or Guid or Enum or bool or Uri => value.ToString(),
         IFormattable number

@@ -16,13 +16,13 @@ internal static class SqlValues
         time.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
 
     /// <summary>A time of unspecified kind is treated as UTC, like the server's times.</summary>
-    public static string TextOf(DateTime time)
+    public static string FormatDateTime(DateTime time)
     {
         var utcTime = time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
         return utcTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
     }
 
-    public static string TextOf(TimeOnly time) => time.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
+    public static string FormatTimeOfDay(TimeOnly time) => time.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
 
     /// <exception cref="InvalidCastException">
     /// The value is not a <typeparamref name="T"/>. The message names the column.
@@ -304,7 +304,7 @@ internal static class SqlValues
         }
 
         public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(TextOf(value));
+            writer.WriteStringValue(FormatDateTime(value));
     }
 
     /// <summary>Accepts times without seconds, because Java omits seconds that are zero.</summary>
@@ -314,6 +314,6 @@ internal static class SqlValues
             TimeOnly.Parse(reader.GetString()!, CultureInfo.InvariantCulture);
 
         public override void Write(Utf8JsonWriter writer, TimeOnly value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(TextOf(value));
+            writer.WriteStringValue(FormatTimeOfDay(value));
     }
 }

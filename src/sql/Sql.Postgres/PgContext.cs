@@ -83,7 +83,7 @@ internal interface IPgCatalog
 internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParameters? parameters = null)
 {
     private readonly Lock _gate = new();
-    private long _keptBytes;
+    private long _constantBytes;
 
     public IPgSession Session => session;
 
@@ -119,7 +119,7 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
     {
         lock (_gate)
         {
-            return Sizes.CountAgainstLimit(constant, ref _keptBytes);
+            return Sizes.CountAgainstLimit(constant, ref _constantBytes);
         }
     }
 

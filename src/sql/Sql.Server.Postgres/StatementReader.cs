@@ -57,7 +57,7 @@ internal sealed partial class StatementReader : PgParser
 
         if (ViewCommands.Read(Text, Tokens) is { } viewStatement)
         {
-            At = Tokens.Count - 1;
+            TokenIndex = Tokens.Count - 1;
             return viewStatement;
         }
 
@@ -150,14 +150,14 @@ internal sealed partial class StatementReader : PgParser
                 SkipOptional("PREPARE");
                 return new Deallocate(TryTake("ALL") ? null : ParseName());
             default:
-                At--;
+                TokenIndex--;
                 throw Wrong();
         }
     }
 
     private Define ReadKsqlDefinition(string command)
     {
-        At = Tokens.Count - 1;
+        TokenIndex = Tokens.Count - 1;
         if (command == "INSERT")
         {
             return new Define(Text, "INSERT 0 0");
@@ -188,12 +188,12 @@ internal sealed partial class StatementReader : PgParser
         }
 
         var start = Current.Start;
-        At = end;
+        TokenIndex = end;
         return new Push(GetTextFrom(start));
     }
 
     private bool HasEmitClause(int end) =>
-        Enumerable.Range(At, end - At)
+        Enumerable.Range(TokenIndex, end - TokenIndex)
             .Any(at => Tokens[at].Is("EMIT") && (Tokens[at + 1].Is("CHANGES") || Tokens[at + 1].Is("FINAL")));
 
     private PgStatement ReadInsert()
@@ -288,7 +288,7 @@ internal sealed partial class StatementReader : PgParser
     /// <returns>The index of the closing parenthesis, or of the end token if it is missing.</returns>
     private int FindEndOfCopyQuery()
     {
-        var end = At;
+        var end = TokenIndex;
         var depth = 1;
         while (Tokens[end].Kind != TokenKind.End)
         {
@@ -599,7 +599,7 @@ internal sealed partial class StatementReader : PgParser
     {
         if (Array.Exists(words, Current.Is))
         {
-            At++;
+            TokenIndex++;
         }
     }
 }

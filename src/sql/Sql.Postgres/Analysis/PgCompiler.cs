@@ -78,8 +78,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     public Compiled CastTo(Compiled value, SqlType type)
     {
         value = value.Typed?.Invoke(PgTypes.WithoutLimits(type)) ?? value;
-        var cast = value.Type is null ? PgCasts.Same : GetCastFunction(value.Type, type);
-        if (cast == PgCasts.Same)
+        var cast = value.Type is null ? PgCasts.Identity : GetCastFunction(value.Type, type);
+        if (cast == PgCasts.Identity)
         {
             return value with { Type = type };
         }

@@ -68,7 +68,7 @@ internal static class InformationRows
             ("is_updatable", "NO"),
         ]));
 
-    public static IEnumerable<Cells> Constraints(PgCatalog catalog) => catalog.Keyed.Select(Cells (table) =>
+    public static IEnumerable<Cells> Constraints(PgCatalog catalog) => catalog.TablesWithPrimaryKey.Select(Cells (table) =>
         [
             .. CreatePrimaryKeyCells(catalog, table),
             ("constraint_type", "PRIMARY KEY"),
@@ -78,7 +78,7 @@ internal static class InformationRows
         ]);
 
     public static IEnumerable<Cells> KeyColumns(PgCatalog catalog, bool withPosition) =>
-        catalog.Keyed.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
+        catalog.TablesWithPrimaryKey.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
         {
             Cells cells = [.. CreatePrimaryKeyCells(catalog, table), ("column_name", column.Name)];
             return withPosition ? [.. cells, ("ordinal_position", index + 1)] : cells;
@@ -118,7 +118,7 @@ internal static class InformationRows
     }
 
     public static IEnumerable<Cells> KeyTables(PgCatalog catalog) =>
-        catalog.Keyed.Select(table => CreatePrimaryKeyCells(catalog, table));
+        catalog.TablesWithPrimaryKey.Select(table => CreatePrimaryKeyCells(catalog, table));
 
     public static IEnumerable<Cells> Collations(PgCatalog catalog) => ServerRows.Collations.Select(Cells (collation) =>
     [

@@ -82,7 +82,7 @@ internal sealed class PgCatalog : IPgCatalog
     public IEnumerable<CatalogRelation> Sources => _sourcesByOid.Value.Values;
 
     /// <summary>The tables that have a primary key.</summary>
-    public IEnumerable<CatalogRelation> Keyed => Sources.Where(relation => relation.KeyCount > 0);
+    public IEnumerable<CatalogRelation> TablesWithPrimaryKey => Sources.Where(relation => relation.KeyCount > 0);
 
     /// <summary>The existing schemas of <c>search_path</c>.</summary>
     /// <param name="withImplicit">Whether pg_catalog comes first if the setting does not name it.</param>
@@ -290,7 +290,7 @@ internal sealed class PgCatalog : IPgCatalog
     private long? FindOid(string schema, string name) => schema switch
     {
         PgSchemas.Public => Sources.FirstOrDefault(source => source.Name == name)?.Oid
-            ?? Keyed.FirstOrDefault(relation => relation.KeyName == name)?.IndexOid,
+            ?? TablesWithPrimaryKey.FirstOrDefault(relation => relation.KeyName == name)?.IndexOid,
         PgSchemas.Topics =>
             WaitForResult(_topicsByOid.Value).Values.FirstOrDefault(relation => relation.Name == name)?.Oid,
         _ => SystemTable.All.GetValueOrDefault((schema, name))?.Relation.Oid,

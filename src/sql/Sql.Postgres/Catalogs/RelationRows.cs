@@ -62,7 +62,7 @@ internal static class RelationRows
         relations.SelectMany(
             relation => relation.Columns.Select((column, index) => CreateAttributeRow(relation.Oid, column, index)));
 
-    public static IEnumerable<Cells> IndexAttributes(PgCatalog catalog) => catalog.Keyed.SelectMany(
+    public static IEnumerable<Cells> IndexAttributes(PgCatalog catalog) => catalog.TablesWithPrimaryKey.SelectMany(
         table => table.Columns.Take(table.KeyCount)
             .Select((column, index) => CreateAttributeRow(table.IndexOid, column with { IsRequired = false }, index)));
 

@@ -61,15 +61,15 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
         "pg_range" => TypeRows.Ranges(),
         "pg_proc" => Routines.Rows(),
         "pg_matviews" => RelationRows.MaterializedViews(catalog),
-        "pg_index" => catalog.Keyed.Select(RelationRows.Index),
-        "pg_indexes" => catalog.Keyed.Select(RelationRows.IndexByName),
-        "pg_constraint" => catalog.Keyed.Select(RelationRows.Constraint),
+        "pg_index" => catalog.TablesWithPrimaryKey.Select(RelationRows.Index),
+        "pg_indexes" => catalog.TablesWithPrimaryKey.Select(RelationRows.IndexByName),
+        "pg_constraint" => catalog.TablesWithPrimaryKey.Select(RelationRows.Constraint),
         "pg_stat_user_tables" or "pg_stat_all_tables" or "pg_statio_user_tables" or "pg_statio_all_tables"
             or "pg_stat_xact_user_tables"
             or "pg_stat_xact_all_tables" =>
                 catalog.Sources.Where(relation => !relation.IsView).Select(RelationRows.Statistics),
         "pg_stat_user_indexes" or "pg_stat_all_indexes" or "pg_statio_user_indexes" or "pg_statio_all_indexes" =>
-            catalog.Keyed.Select(RelationRows.IndexStatistics),
+            catalog.TablesWithPrimaryKey.Select(RelationRows.IndexStatistics),
         "information_schema_catalog_name" => [[("catalog_name", catalog.Session.Database)]],
         "enabled_roles" => [[("role_name", catalog.Session.User)]],
         "collations" => InformationRows.Collations(catalog),

@@ -150,7 +150,7 @@ internal partial class PgParser
             if (Peek().Is("=>") || Peek().Is(":="))
             {
                 index = Array.IndexOf(names, ParseLabel());
-                At++;
+                TokenIndex++;
             }
 
             if (index < 0 || index >= names.Length)
@@ -175,25 +175,25 @@ internal partial class PgParser
     /// </returns>
     private (int Start, int End) ParseWindowClauseAhead()
     {
-        var resumeAt = At;
+        var resumeAt = TokenIndex;
         _windows = [];
         while (Current.Kind != TokenKind.End && !Current.Is(")") && !Current.Is(";") && !Current.Is("SELECT"))
         {
             if (Current.Is("WINDOW") && Peek(2).Is("AS") && Peek(3).Is("("))
             {
-                var start = At;
-                At++;
+                var start = TokenIndex;
+                TokenIndex++;
                 ReadSeparated(ParseWindowDefinition);
-                var end = At;
-                At = resumeAt;
+                var end = TokenIndex;
+                TokenIndex = resumeAt;
                 return (start, end);
             }
 
-            var lastSkipped = Current.Is("(") ? FindClosingParenthesis(At) : At;
-            At = Math.Min(lastSkipped + 1, Tokens.Count - 1);
+            var lastSkipped = Current.Is("(") ? FindClosingParenthesis(TokenIndex) : TokenIndex;
+            TokenIndex = Math.Min(lastSkipped + 1, Tokens.Count - 1);
         }
 
-        At = resumeAt;
+        TokenIndex = resumeAt;
         return (-1, -1);
     }
 

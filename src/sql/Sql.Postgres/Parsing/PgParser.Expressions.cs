@@ -227,7 +227,7 @@ internal partial class PgParser
 
         if (TryTake("TRUE") || TryTake("FALSE"))
         {
-            return NegateIf(isNot, new Unary($"IS {Before.Text}", left));
+            return NegateIf(isNot, new Unary($"IS {PreviousToken.Text}", left));
         }
 
         if (!TryTake("NULL") && !TryTake("UNKNOWN"))
@@ -419,7 +419,7 @@ internal partial class PgParser
             case TokenKind.Parameter:
                 if (!ushort.TryParse(Take().Text, CultureInfo.InvariantCulture, out var number) || number <= 0)
                 {
-                    throw CreateError(SqlError.UndefinedParameter, $"there is no parameter ${Before.Text}");
+                    throw CreateError(SqlError.UndefinedParameter, $"there is no parameter ${PreviousToken.Text}");
                 }
 
                 return new Parameter(number);
@@ -445,7 +445,7 @@ internal partial class PgParser
     private Expression? TryParseKeywordExpression()
     {
         var word = Current.Kind == TokenKind.Word ? Current.Text : "";
-        var start = At;
+        var start = TokenIndex;
         var isCall = Peek().Is("(");
         Take();
         switch (word)
@@ -474,7 +474,7 @@ internal partial class PgParser
             case "CURRENT_CATALOG":
                 return new Call("CURRENT_DATABASE", []);
             default:
-                At = start;
+                TokenIndex = start;
                 return null;
         }
     }

@@ -28,7 +28,7 @@ internal partial class PgParser
     {
         get
         {
-            var at = At;
+            var at = TokenIndex;
             for (; Tokens[at].Is("("); at++)
             {
                 var next = Tokens[Math.Min(FindClosingParenthesis(at) + 1, Tokens.Count - 1)];
@@ -295,7 +295,7 @@ internal partial class PgParser
         var distinctOn = isDistinct && TryTake("ON") ? ParseInParentheses(() => ReadSeparated(ParseExpression)) : [];
         // The select list may be empty only in EXISTS (SELECT FROM …), where a constant column is substituted.
         var hasNoItems = Current.Is("FROM") && Peek(-1).Is("SELECT");
-        var isEmptyExists = hasNoItems && At > 2 && Peek(-3).Is("EXISTS");
+        var isEmptyExists = hasNoItems && TokenIndex > 2 && Peek(-3).Is("EXISTS");
         var items = isEmptyExists
             ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)]
             : ReadSeparated(ParseSelectItem);
@@ -310,10 +310,10 @@ internal partial class PgParser
         var where = TryTake("WHERE") ? ParseExpression() : null;
         var (groupBy, sets) = TryTake("GROUP", "BY") ? ParseGroupBy() : ([], null);
         var having = TryTake("HAVING") ? ParseExpression() : null;
-        if (At == windowsStart)
+        if (TokenIndex == windowsStart)
         {
             // The WINDOW clause was parsed in advance.
-            At = windowsEnd;
+            TokenIndex = windowsEnd;
         }
 
         return new Query(items, from.From, from.Joins, null, where, groupBy, [], having, null, null)

@@ -164,7 +164,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
             isArray = true;
             if (Current.Kind == TokenKind.Integer)
             {
-                At++;
+                TokenIndex++;
             }
 
             Expect("]");
@@ -187,7 +187,7 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         }
 
         var start = Current.Start;
-        var mayBeKeyword = Current.Kind == TokenKind.Word && (At == 0 || !Before.Is("."));
+        var mayBeKeyword = Current.Kind == TokenKind.Word && (TokenIndex == 0 || !PreviousToken.Is("."));
         var name = ParseLabel() switch
         {
             "double" when mayBeKeyword && TryTake("PRECISION") => "float8",

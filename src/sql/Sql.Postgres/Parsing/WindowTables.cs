@@ -61,9 +61,9 @@ internal static class WindowTables
 
     private static SourceReference WithComputedColumn(SourceReference source, Expression value, string column)
     {
-        var select = QueryPlanner.Everything with
+        var select = QueryPlanner.SelectStar with
         {
-            Items = [.. QueryPlanner.Everything.Items, new SelectItem(value, column, IsAll: false, null)],
+            Items = [.. QueryPlanner.SelectStar.Items, new SelectItem(value, column, IsAll: false, null)],
             From = source,
         };
         return new SourceReference("", source.Known)

@@ -51,7 +51,7 @@ internal static class WindowEvaluator
 
         async IAsyncEnumerable<object?[]> ReadAsync()
         {
-            using var memory = run.Hold();
+            using var memory = run.OpenReservation();
             var emptyResults = new object?[calls.Count];
             var widenedRows = rows.Map(read => read.Select(row => (object?[])[.. row, .. emptyResults]));
             var allRows = await Parts.LoadAllRowsAsync(widenedRows, memory, run);
@@ -102,7 +102,7 @@ internal static class WindowEvaluator
         /// <returns>The sorted rows.</returns>
         public List<object?[]> SortAndEvaluate(List<object?[]> rows, Run.Holding resultMemory, Run run)
         {
-            using var keyMemory = run.Hold();
+            using var keyMemory = run.OpenReservation();
             var keys = rows.ConvertAll(row =>
             {
                 var key = Parts.EvaluateAll(_keys, row);
@@ -139,8 +139,8 @@ internal static class WindowEvaluator
         {
             foreach (var (column, function) in _functions)
             {
-                using var stateMemory = run.Hold();
-                using var argumentMemory = run.Hold();
+                using var stateMemory = run.OpenReservation();
+                using var argumentMemory = run.OpenReservation();
                 var valueAt = function.Begin(partition, stateMemory, argumentMemory);
                 object? previous = null;
                 for (var index = 0; index < partition.Count; index++)

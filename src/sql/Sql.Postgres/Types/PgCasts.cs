@@ -51,7 +51,7 @@ internal static class PgCasts
         var onlyDropsLimits = from is DecimalType && to == PgTypes.Numeric;
         if (from == to || onlyDropsLimits)
         {
-            return Same;
+            return Identity;
         }
 
         if (PgTypes.IsText(from) || PgTypes.IsText(to))
@@ -93,7 +93,7 @@ internal static class PgCasts
     }
 
     /// <summary>The cast that changes nothing.</summary>
-    public static Func<object, object?> Same { get; } = value => value;
+    public static Func<object, object?> Identity { get; } = value => value;
 
     public static bool CanHold(SqlType type, long number) => type switch
     {
@@ -220,7 +220,7 @@ internal static class PgCasts
 
         if (PgTypes.IsText(from) && PgTypes.IsText(to) && to != PgTypes.Char)
         {
-            return Same;
+            return Identity;
         }
 
         return value => PgText.Parse(PgText.Format(value, from, context), to, context);

@@ -253,8 +253,8 @@ internal sealed class PgWindowSteps(
         var values = partition.Rows.ConvertAll(_ => new object?[compiled.Count]);
         foreach (var (column, function) in compiled.Index())
         {
-            using var stateMemory = run.Hold();
-            using var argumentMemory = run.Hold();
+            using var stateMemory = run.OpenReservation();
+            using var argumentMemory = run.OpenReservation();
             var valueAt = function.Begin(partition, stateMemory, argumentMemory);
             for (var index = 0; index < rows.Count; index++)
             {

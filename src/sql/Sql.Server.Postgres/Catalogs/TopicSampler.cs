@@ -98,7 +98,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         return guesses;
     }
 
-    private static bool IsStale(Sample sample) => sample.Ends.IsEmpty || TimeProvider.System.GetElapsedTime(sample.Taken) > MaxSampleAge;
+    private static bool IsStale(Sample sample) => sample.SampledEndOffsets.IsEmpty || TimeProvider.System.GetElapsedTime(sample.LastSampledTimestamp) > MaxSampleAge;
 
     /// <summary>A topic that was deleted and created again has another ID, and starts with a new guess.</summary>
     private Sample GetOrCreateSample(string topic, Guid id) =>
@@ -119,7 +119,7 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         var allUnread = partitions.Where(partition => starts.ContainsKey(partition) && ends.ContainsKey(partition))
             .Select(partition => (
                 Partition: partition,
-                Start: Math.Max(starts[partition], topics[partition.Topic].Sample.Ends.GetValueOrDefault(partition.Partition)),
+                Start: Math.Max(starts[partition], topics[partition.Topic].Sample.SampledEndOffsets.GetValueOrDefault(partition.Partition)),
                 End: ends[partition]))
             .Where(span => span.Start < span.End);
         var unread = allUnread
@@ -134,12 +134,12 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         await ReadSpansAsync(tails, LearnFromRecord, cancellation);
         foreach (var (partition, _, end) in unread)
         {
-            topics[partition.Topic].Sample.Ends[partition.Partition] = end;
+            topics[partition.Topic].Sample.SampledEndOffsets[partition.Partition] = end;
         }
 
         foreach (var (sample, _) in topics.Values)
         {
-            sample.Taken = TimeProvider.System.GetTimestamp();
+            sample.LastSampledTimestamp = TimeProvider.System.GetTimestamp();
         }
     }
 
@@ -213,8 +213,8 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         public TopicGuess Guess { get; } = new();
 
         /// <summary>For each partition, the end offset at the last sampling. The next sampling starts there.</summary>
-        public ConcurrentDictionary<int, long> Ends { get; } = [];
+        public ConcurrentDictionary<int, long> SampledEndOffsets { get; } = [];
 
-        public long Taken { get; set; }
+        public long LastSampledTimestamp { get; set; }
     }
 }

@@ -23,7 +23,7 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
     private long _sentAt;
 
     /// <summary>Whether the client has opted in to warnings in the row stream.</summary>
-    public bool AreWanted { get; } = context.Request.Headers[RequestHeader] == "true";
+    public bool AreEnabled { get; } = context.Request.Headers[RequestHeader] == "true";
 
     /// <summary>
     /// Whether a warning should be written now, because more records were dropped since the last warning.
@@ -31,7 +31,7 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
     /// <param name="isLast">Whether the query has ended.</param>
     public bool IsDue(bool isLast)
     {
-        if (!AreWanted || dropped.Total <= _sentTotal)
+        if (!AreEnabled || dropped.Total <= _sentTotal)
         {
             return false;
         }

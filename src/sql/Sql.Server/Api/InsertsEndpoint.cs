@@ -146,7 +146,7 @@ internal static class InsertsEndpoint
 
             object? ReadColumnValue(Column column) =>
                 values.TryGetValue(column.Name, out var value) ? ApiValues.Read(value, column) : null;
-            return RowInsertion.RecordOf(sink, values.Keys, ReadColumnValue);
+            return RowInsertion.CreateRecordFromColumns(sink, values.Keys, ReadColumnValue);
         }
     }
 

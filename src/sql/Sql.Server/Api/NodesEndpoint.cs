@@ -12,14 +12,14 @@ internal static class NodesEndpoint
     /// <summary><c>GET /clusterStatus</c>: the nodes that take part in queries, and what each of them reads.</summary>
     public static async Task GetClusterStatusAsync(HttpContext context, SqlNode node)
     {
-        await node.Others.RefreshAsync(node.Engine.Queries, context.RequestAborted);
-        var alive = await node.Others.HeartbeatAsync(context.RequestAborted);
+        await node.Peers.RefreshAsync(node.Engine.Queries, context.RequestAborted);
+        var alive = await node.Peers.HeartbeatAsync(context.RequestAborted);
         var stores = node.Engine.Queries.ToDictionary(query => query.Id, query => query.Topology.Stores.Keys);
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         await ServerEndpoints.RespondAsync(context, writer =>
         {
             writer.WriteStartObject("clusterStatus");
-            foreach (var (address, queries) in node.Others.Known.Prepend(new(node.Address, node.Others.Own)))
+            foreach (var (address, queries) in node.Peers.PeerAssignments.Prepend(new(node.Address, node.Peers.LocalAssignments)))
             {
                 writer.WriteStartObject(address);
                 writer.WriteBoolean("hostAlive", address == node.Address || alive.Contains(address));

@@ -125,7 +125,7 @@ internal static class RowResponse
                 }
 
                 // Send warnings while waiting too: a query that drops all records never produces a row.
-                while (warnings.AreWanted && !next.IsCompleted)
+                while (warnings.AreEnabled && !next.IsCompleted)
                 {
                     await ((Task)next).WaitAsync(DropWarnings.Interval, CancellationToken.None)
                         .ConfigureAwait(ServiceThreads.SuppressThrowing);

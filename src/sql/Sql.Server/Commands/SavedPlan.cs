@@ -93,7 +93,7 @@ internal sealed record SavedPlan(
             ("query" or "replace" or $"query{ExactLiterals}" or $"replace{ExactLiterals}", CreateAs create) =>
                 plan.ToAddQuery(create.Query, statement.Text),
             ("query" or $"query{ExactLiterals}", InsertInto insert) => plan.ToAddQuery(insert.Query, statement.Text),
-            ("view", _) => plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.Everything, plan.View.Statement)),
+            ("view", _) => plan.View!.ToChange(plan.ToAddQuery(QueryPlanner.SelectStar, plan.View.Statement)),
             ("alter", _) => new AlterColumns(plan.Sink!.ToSource(statement.Text)),
             ("pause" or "resume" or ResumeInNewGroups, _) =>
                 new PauseOrResume(plan.Id, plan.Change == "pause") { NewGroups = plan.Groups },

@@ -53,7 +53,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
 
         warnings.AddRange(info.Warnings ?? []);
         var redactedConfig = info.Config.ToDictionary(
-            setting => setting.Key, setting => Redactor.Shown(setting.Key, setting.Value));
+            setting => setting.Key, setting => Redactor.GetDisplayValue(setting.Key, setting.Value));
         return new CreatedConnector(text, info with { Config = redactedConfig }) { Warnings = warnings };
     }
 

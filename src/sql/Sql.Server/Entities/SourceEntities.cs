@@ -113,7 +113,7 @@ internal sealed record SchemaInfo(
                 "STRUCT",
                 [
                     .. fields.Fields.Select(
-                        field => new FieldInfo(field.Name, Of(field.Type, capacity - Nesting.OfStruct))),
+                        field => new FieldInfo(field.Name, Of(field.Type, capacity - Nesting.LevelsPerStruct))),
                 ]),
         DecimalType digits =>
             new SchemaInfo(
@@ -124,7 +124,7 @@ internal sealed record SchemaInfo(
 
     private static bool IsNestedTooDeeply(SqlType type, int capacity)
     {
-        var ownLevels = type is StructType ? Nesting.OfStruct : 1;
+        var ownLevels = type is StructType ? Nesting.LevelsPerStruct : 1;
         return capacity <= ownLevels && Nesting.GetDepth(type) > capacity;
     }
 }

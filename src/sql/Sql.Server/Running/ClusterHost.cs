@@ -54,7 +54,7 @@ internal sealed partial class ClusterHost(
     /// <summary>
     /// One task per stopped query, which completes when this node no longer reads or writes for that query.
     /// </summary>
-    public ICollection<Task> Ending => _stopTasks.Values;
+    public ICollection<Task> StopTasks => _stopTasks.Values;
 
     public string GroupOf(Plan plan) => options.GroupOf(plan);
 

@@ -11,7 +11,6 @@ namespace Milena.Sql.Server.Running;
 /// The latest record for each key of a table's topic, held in memory and kept up to date. Thread-safe.
 /// </summary>
 /// <remarks>A lookup sees every record that was written before it started.</remarks>
-/// <param name="window">The window of the keys; null if they have none.</param>
 internal sealed class FollowedTable : IAsyncDisposable
 {
     private const int TimestampBytes = sizeof(long);

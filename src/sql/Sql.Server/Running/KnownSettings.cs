@@ -122,5 +122,5 @@ internal static class KnownSettings
     public static string? CheckSystem(string name) => name == DenyList ? null : Session.Check(name);
 
     private static IEnumerable<string> WithAndWithoutPrefix(IEnumerable<string> names) =>
-        names.Concat(ClientKeys.Under("ksql.streams.", names));
+        names.Concat(ClientKeys.WithPrefix("ksql.streams.", names));
 }

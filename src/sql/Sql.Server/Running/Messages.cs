@@ -23,7 +23,7 @@ internal static class Messages
         AlterColumns { Source.IsTable: true } alter => $"Table {alter.Source.Name} altered.",
         AlterColumns alter => $"Stream {alter.Source.Name} altered.",
         ChangeSetting setting =>
-            $"System property '{setting.Name}' was set to '{Redactor.Shown(setting.Name, setting.Value)}'.",
+            $"System property '{setting.Name}' was set to '{Redactor.GetDisplayValue(setting.Name, setting.Value)}'.",
         AddType add => $"Type '{add.Name}' created as {add.Type}",
         RemoveType remove => $"Dropped type '{remove.Name}'",
         _ => "Statement executed",

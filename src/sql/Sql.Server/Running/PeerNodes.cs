@@ -55,11 +55,11 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     private IReadOnlySet<string> _rememberedNodes = new HashSet<string>();
 
     /// <summary>The partitions assigned to the other nodes, by node address and then by query ID.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>> Known { get; private set; } =
+    public IReadOnlyDictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>> PeerAssignments { get; private set; } =
         new Dictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>>();
 
     /// <summary>The partitions assigned to this node, by query ID.</summary>
-    public IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>> Own { get; private set; } =
+    public IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>> LocalAssignments { get; private set; } =
         new Dictionary<string, IReadOnlyList<TopicPartition>>();
 
     /// <summary>The errors of failed queries on other nodes, by node address and then by query ID.</summary>
@@ -87,8 +87,8 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
                 .ToDictionary(
                     query => query.Key,
                     query => (IReadOnlyList<TopicPartition>)[.. query.SelectMany(part => part.Partitions)]));
-        Own = nodes.Remove(self, out var own) ? own : new Dictionary<string, IReadOnlyList<TopicPartition>>();
-        Known = nodes;
+        LocalAssignments = nodes.Remove(self, out var own) ? own : new Dictionary<string, IReadOnlyList<TopicPartition>>();
+        PeerAssignments = nodes;
 
         // A node that is missing from the group of a running query may have an error to report.
         var runningQueries = queries.Where(query => !query.IsPaused).Select(query => query.Id).ToList();
@@ -110,7 +110,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     }
 
     /// <summary>Whether a node runs queries, or did so earlier and responded to the last request.</summary>
-    public bool IsKnown(string node) => Known.ContainsKey(node) || _rememberedNodes.Contains(node);
+    public bool IsKnown(string node) => PeerAssignments.ContainsKey(node) || _rememberedNodes.Contains(node);
 
     /// <summary>
     /// Sends a heartbeat to all known nodes. Group membership is not enough, because a killed node stays a member for a
@@ -121,7 +121,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     {
         var beat = new Heartbeat(self, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         var responses = await Task.WhenAll(
-            Known.Keys.Select(async node =>
+            PeerAssignments.Keys.Select(async node =>
                 (Node: node,
                     IsAlive: await PostAsync(node, HeartbeatPath, beat, ReportJson.Default.Heartbeat, cancellation))));
         return responses.Where(response => response.IsAlive).Select(response => response.Node).ToHashSet();
@@ -130,7 +130,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     /// <summary>Sends this node's lag report to all known nodes.</summary>
     public Task ReportAsync(LagReport report, CancellationToken cancellation) =>
         Task.WhenAll(
-            Known.Keys.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
+            PeerAssignments.Keys.Select(node => PostAsync(node, LagPath, report, ReportJson.Default.LagReport, cancellation)));
 
     /// <summary>The <see cref="TopicStatistics"/> of the nodes that respond.</summary>
     public async Task<IEnumerable<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>> StatisticsAsync(

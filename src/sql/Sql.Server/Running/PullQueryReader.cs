@@ -33,7 +33,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     public ILogReader Logs => this;
 
     /// <summary>How long in-memory tables and cached columns are kept after their last query.</summary>
-    public TimeSpan Idle { get; init; } = TimeSpan.FromMinutes(10);
+    public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>The maximum number of parallel readers for one source.</summary>
     public int MaxReaders { get; init; } = Math.Min(Environment.ProcessorCount, 16);
@@ -153,8 +153,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     /// </summary>
     public async Task SweepAsync(CancellationToken stopping)
     {
-        await Task.Delay(Idle / 10, stopping);
-        Cache.DropIdle(Idle);
+        await Task.Delay(IdleTimeout / 10, stopping);
+        Cache.DropIdle(IdleTimeout);
         await DropIdleTablesAsync();
     }
 
@@ -213,7 +213,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
 
     private async ValueTask DropIdleTablesAsync()
     {
-        foreach (var idle in _tables.Where(table => table.Value.IsValueCreated && table.Value.Value.IdleFor > Idle))
+        foreach (var idle in _tables.Where(table => table.Value.IsValueCreated && table.Value.Value.IdleFor > IdleTimeout))
         {
             if (_tables.TryRemove(idle))
             {
@@ -229,7 +229,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             }
         }
 
-        foreach (var (idle, _) in _replaced.Where(table => table.Key.IdleFor > Idle))
+        foreach (var (idle, _) in _replaced.Where(table => table.Key.IdleFor > IdleTimeout))
         {
             if (_replaced.TryRemove(idle, out _))
             {

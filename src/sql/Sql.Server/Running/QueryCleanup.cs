@@ -24,10 +24,10 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     private readonly ConcurrentDictionary<Task, bool> _deletions = [];
 
     /// <summary>The internal topics of the queries that replayed statements terminated, by consumer group.</summary>
-    private readonly Dictionary<string, IReadOnlyList<string>> _earlierGroups = [];
+    private readonly Dictionary<string, IReadOnlyList<string>> _terminatedGroups = [];
 
     /// <summary>The IDs of the topics that replayed statements dropped, by topic name.</summary>
-    private readonly Dictionary<string, Guid> _earlierTopics = [];
+    private readonly Dictionary<string, Guid> _droppedTopics = [];
     private bool _hasCaughtUp;
 
     /// <summary>Deletes the consumer group and the internal topics of a terminated query.</summary>
@@ -39,7 +39,7 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         }
         else
         {
-            _earlierGroups[group] = topics;
+            _terminatedGroups[group] = topics;
         }
     }
 
@@ -51,12 +51,12 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     {
         if (!_hasCaughtUp)
         {
-            _earlierTopics[topic] = id;
+            _droppedTopics[topic] = id;
         }
     }
 
     /// <summary>Cancels the deletion of a topic, because a later statement uses it.</summary>
-    public void CancelTopicDeletion(string topic) => _earlierTopics.Remove(topic);
+    public void CancelTopicDeletion(string topic) => _droppedTopics.Remove(topic);
 
     /// <summary>Starts to delete the leftovers of the replayed statements.</summary>
     /// <param name="topics">The topics that are in use now.</param>
@@ -66,8 +66,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         {
             _hasCaughtUp = true;
             var used = topics.ToHashSet();
-            var unusedTopics = _earlierTopics.Where(topic => !used.Contains(topic.Key)).ToDictionary();
-            TrackDeletion(DeleteLeftoversAsync(_earlierGroups, unusedTopics));
+            var unusedTopics = _droppedTopics.Where(topic => !used.Contains(topic.Key)).ToDictionary();
+            TrackDeletion(DeleteLeftoversAsync(_terminatedGroups, unusedTopics));
         }
     }
 

@@ -86,7 +86,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             return;
         }
 
-        if (reason == DroppedRecords.NoTime)
+        if (reason == DroppedRecords.NegativeTimestamp)
         {
             CountRecordOnce(DropCauses.NoTime(FindSource(position?.Partition.Topic)), position, error: null);
         }
@@ -113,7 +113,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     private void OnSkipped(TopicPartition partition, long offset, long nextOffset)
     {
         if (FindSource(partition.Topic) is not null
-            && DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
+            && DropCause.ForSkippedOffsets(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
         {
             Counter.AddRead(nextOffset - offset);
             CountAndLog(cause, nextOffset - offset, error: null);

@@ -200,7 +200,7 @@ internal static class QueryOptions
         var options = Of(settings, NullLoggerFactory.Instance);
         try
         {
-            options.Check();
+            options.Validate();
         }
         catch (ArgumentException)
         {

@@ -101,7 +101,7 @@ internal sealed class QueryView(
 
     public async Task<IReadOnlyList<TaskMetadata>> TasksOfAsync(string query, CancellationToken cancellation)
     {
-        var partitions = others.Known.Values.Append(others.Own)
+        var partitions = others.PeerAssignments.Values.Append(others.LocalAssignments)
             .SelectMany(node => node.GetValueOrDefault(query) ?? [])
             .Distinct()
             .ToList();
@@ -173,11 +173,11 @@ internal sealed class QueryView(
         return new QueryStatus(byNode, running.ApplicationId, errors, drops, health);
     }
 
-    private IEnumerable<string> ListPeers() => others.Known.Keys.Union(others.Failures.Keys);
+    private IEnumerable<string> ListPeers() => others.PeerAssignments.Keys.Union(others.Failures.Keys);
 
     private string GetPeerState(string node, string query)
     {
-        if (others.Known.GetValueOrDefault(node)?.ContainsKey(query) == true)
+        if (others.PeerAssignments.GetValueOrDefault(node)?.ContainsKey(query) == true)
         {
             return Running;
         }

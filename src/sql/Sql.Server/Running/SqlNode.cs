@@ -42,7 +42,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     private readonly ConnectWorker _connect;
     private readonly QueryView _queries;
     private readonly ClusterTopics _topics;
-    private readonly Func<HttpCaller, ISchemaRegistry>? _schemasOf;
+    private readonly Func<HttpCaller, ISchemaRegistry>? _getUserSchemaRegistry;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ChangeSignal _changes = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -74,7 +74,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         string address,
         ILoggerFactory logs)
     {
-        _schemasOf = schemasOf;
+        _getUserSchemaRegistry = schemasOf;
         _client = client;
         _options = options;
         _logger = logs.CreateLogger("Milena.Sql");
@@ -99,17 +99,17 @@ internal sealed partial class SqlNode : IAsyncDisposable
         options.ObserveTopicSettings(_reader.Cache.Forget);
         Schemas = schemas;
         _connect = new ConnectWorker(options.ConnectUrl, options.ConnectTimeout, options.ConnectHandler);
-        Others = new PeerNodes(client, address, options);
+        Peers = new PeerNodes(client, address, options);
         Address = address;
         Lags = new LagReports(
             address,
-            Others,
+            Peers,
             () => Engine.Queries,
             () => _host.Queries.SelectMany(query => query.Value.Restoring.Select(progress => (query.Key, progress))),
             _logger);
         _lagReportLoop = Lags.Start(_stopping.Token);
         _queries = new QueryView(
-            address, _host, Readers, () => Engine.Catalog, Others, client.Admin, options.FindCoordinatorProblem);
+            address, _host, Readers, () => Engine.Catalog, Peers, client.Admin, options.FindCoordinatorProblem);
         _topics = new ClusterTopics(client);
         _sweepLoop = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message))
             .Start(SweepIdleTablesAsync, _stopping.Token);
@@ -141,7 +141,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>The address at which other nodes reach this node.</summary>
     public string Address { get; }
 
-    public PeerNodes Others { get; }
+    public PeerNodes Peers { get; }
 
     /// <summary>The nodes' progress in restoring the state of queries.</summary>
     public LagReports Lags { get; }
@@ -361,7 +361,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             var plan = SavedPlan.Write(change);
             RecordSize.Check("statement with its plan", Encoding.UTF8.GetByteCount(id) + command.Length + plan.Length);
             ThrowIfStatementsAreLost();
-            var earlierStopTasks = _host.Ending;
+            var earlierStopTasks = _host.StopTasks;
             var number =
                 (await _commandTopic.SendAsync(id, command, [new(SavedPlan.Header, plan)], _stopping.Token)).Offset;
             // Check again. If the topic was truncated, this offset may have been reused, and the outcome stored for it
@@ -374,7 +374,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 return new Outcome(id, number, Outcome.Queued, "Statement written to command topic");
             }
 
-            queriesStopped = Task.WhenAll(_host.Ending.Except(earlierStopTasks));
+            queriesStopped = Task.WhenAll(_host.StopTasks.Except(earlierStopTasks));
             await deleting.WaitAsync(cancellation);
             var outcome = GetOutcome(number);
             var warning = Messages.FindWarning(change, before);
@@ -406,7 +406,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         await _reader.DisposeAsync();
         await _host.DisposeAsync();
         _connect.Dispose();
-        Others.Dispose();
+        Peers.Dispose();
     }
 
     /// <summary>Waits until this node has applied a statement, which another node may have accepted.</summary>
@@ -485,7 +485,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     }
 
     private ISchemaRegistry GetSchemaRegistry(UserPermissions rights) =>
-        rights.Caller is { } caller && _schemasOf is not null ? _schemasOf(caller) : _host.Schemas;
+        rights.Caller is { } caller && _getUserSchemaRegistry is not null ? _getUserSchemaRegistry(caller) : _host.Schemas;
 
     private Task WhenAppliedAsync(long number, CancellationToken cancellation) =>
         number < 0 ? Task.CompletedTask : _commandTopic.WaitAsync(partition: 0, number, cancellation);

@@ -47,7 +47,7 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
     /// A filter that is applied when the batch is read row by row. It removes rows before any condition is evaluated
     /// and could fail on them. Null if there is no filter.
     /// </summary>
-    public Func<object?[], bool>? Admits { get; set; }
+    public Func<object?[], bool>? RowPrefilter { get; set; }
 
     /// <summary>Converts rows, which must all have the same length, to columns.</summary>
     public static ColumnBatch Of(List<object?[]> rows, Scratch scratch)
@@ -147,7 +147,7 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
                 row[column] = columns[column]?[index];
             }
 
-            if (Admits is null || Admits(row))
+            if (RowPrefilter is null || RowPrefilter(row))
             {
                 yield return row;
             }

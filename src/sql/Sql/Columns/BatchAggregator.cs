@@ -39,8 +39,8 @@ internal sealed class BatchAggregator(
     private readonly VectorFunction[] _arguments = Array.ConvertAll(calls, call => call.Argument);
     private readonly Pending[] _pending =
         Array.ConvertAll(calls, call => new Pending(call.Reduction == Reduction.Distinct ? new KeyTable(memory) : null));
-    private readonly List<Accumulator[]> _states = [];
-    private readonly object?[] _argument = [null];
+    private readonly List<Accumulator[]> _accumulatorsByGroup = [];
+    private readonly object?[] _argumentBuffer = [null];
 
     /// <returns>False if the caller must process the batch row by row. In that case, nothing was added.</returns>
     public bool TryAdd(ColumnBatch batch)
@@ -72,7 +72,7 @@ internal sealed class BatchAggregator(
             {
                 var rowGroups = keys.Length == 0 ? null : groups;
                 pending.Add(
-                    calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _states.Count, memory);
+                    calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _accumulatorsByGroup.Count, memory);
             }
             else
             {
@@ -148,16 +148,16 @@ internal sealed class BatchAggregator(
 
         // Create the accumulators of new groups. Group ids are consecutive, in order of first appearance.
         var groupCount = _keyTables.Length == 0 ? 1 : _keyTables[^1].Count;
-        for (var row = 0; _states.Count < groupCount; row++)
+        for (var row = 0; _accumulatorsByGroup.Count < groupCount; row++)
         {
-            row += groups.AsSpan(row, batch.Count - row).IndexOf(_states.Count);
+            row += groups.AsSpan(row, batch.Count - row).IndexOf(_accumulatorsByGroup.Count);
             var key = new object?[values.Length];
             for (var i = 0; i < key.Length; i++)
             {
                 key[i] = values[i][row];
             }
 
-            _states.Add(getAccumulators(key));
+            _accumulatorsByGroup.Add(getAccumulators(key));
         }
 
         return groups;
@@ -176,8 +176,8 @@ internal sealed class BatchAggregator(
             {
                 if (values.Codes[row] != Layout.Null)
                 {
-                    _argument[0] = values[row];
-                    _states[(int)groups[row]][call].Add(_argument, memory);
+                    _argumentBuffer[0] = values[row];
+                    _accumulatorsByGroup[(int)groups[row]][call].Add(_argumentBuffer, memory);
                 }
             }
         }
@@ -189,12 +189,12 @@ internal sealed class BatchAggregator(
         foreach (var group in pending.Changed)
         {
             var total = pending.Totals[group];
-            var state = _states[group][call];
+            var state = _accumulatorsByGroup[group][call];
             pending.Totals[group] = default;
             if (calls[call].Reduction is Reduction.Min or Reduction.Max)
             {
-                _argument[0] = pending.Layout.Decode((long)total.Value);
-                state.Add(_argument, memory);
+                _argumentBuffer[0] = pending.Layout.Decode((long)total.Value);
+                state.Add(_argumentBuffer, memory);
             }
             else
             {

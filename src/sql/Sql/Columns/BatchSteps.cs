@@ -66,7 +66,7 @@ internal static class BatchSteps
         var appliedCount = 0;
         if (batch is ColumnBatch columns)
         {
-            var rentedBefore = columns.Scratch.Used;
+            var rentedBefore = columns.Scratch.RentedCount;
             while (appliedCount < vectors.Length && columns.Count > 0)
             {
                 var matches = vectors[appliedCount](columns);
@@ -82,7 +82,7 @@ internal static class BatchSteps
 
             if (columns.Count == 0 || appliedCount == vectors.Length)
             {
-                columns.Admits = null;
+                columns.RowPrefilter = null;
                 return columns.Count == 0 ? null : columns;
             }
         }
@@ -104,7 +104,7 @@ internal static class BatchSteps
         var results = new ColumnVector[functions.Length];
         for (var i = 0; i < results.Length; i++)
         {
-            var rentedBefore = batch.Scratch.Used;
+            var rentedBefore = batch.Scratch.RentedCount;
             if (functions[i](batch) is not { } result)
             {
                 return null;

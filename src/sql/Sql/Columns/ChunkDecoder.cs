@@ -30,7 +30,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     private readonly RowFormat _keyFormat;
     private readonly RowFormat _valueFormat;
     private readonly JsonScanner? _json;
-    private readonly ColumnBuilder? _time, _partition, _offset, _timeColumn;
+    private readonly ColumnBuilder? _recordTimeBuilder, _partitionBuilder, _offsetBuilder, _timeColumnBuilder;
 
     /// <summary>The type of a key in Kafka's own format; otherwise null.</summary>
     private readonly SqlType? _kafkaKeyType;
@@ -38,7 +38,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     private readonly List<IrregularRecords> _irregular = [];
     private readonly PeakMemory _memory;
     private readonly long _maxBytes;
-    private readonly int _growth;
+    private readonly int _decodedSizeFactor;
     private readonly long _bufferBytes;
     private OffsetSpan _span;
     private long _nextOffset;
@@ -69,7 +69,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             SqlType.Bigint,
         ];
         var hasNestedTypes = types.Any(type => type is ArrayType or MapType or StructType);
-        _growth = hasNestedTypes ? SourceRows.NestedGrowth : SourceRows.FlatGrowth;
+        _decodedSizeFactor = hasNestedTypes ? SourceRows.NestedGrowth : SourceRows.FlatGrowth;
         var timeSlot = FindTimeSlot(source);
         var layouts = Array.ConvertAll(types, type => Layout.Of(type, dialect));
         _builders = new ColumnBuilder?[layouts.Length];
@@ -85,10 +85,10 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         [
             .. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>(),
         ];
-        _time = _builders[^3];
-        _partition = _builders[^2];
-        _offset = _builders[^1];
-        _timeColumn = timeSlot < 0 ? null : _builders[timeSlot];
+        _recordTimeBuilder = _builders[^3];
+        _partitionBuilder = _builders[^2];
+        _offsetBuilder = _builders[^1];
+        _timeColumnBuilder = timeSlot < 0 ? null : _builders[timeSlot];
 
         var valueBuilders = _builders[source.Keys.Count..^3];
         var neededNames = source.Values.Where((_, index) => valueBuilders[index] is not null)
@@ -172,9 +172,9 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             var isKeyRead = !_hasKeys || TryReadKey(records[record.KeyStart..], record.KeyLength);
             if (isKeyRead && TryReadValue(value, record.ValueLength) && HasValidRowTime())
             {
-                _time?.Codes[_count] = GetTimestampMs(header, record.TimestampDelta);
-                _partition?.Codes[_count] = _span.Partition;
-                _offset?.Codes[_count] = offset;
+                _recordTimeBuilder?.Codes[_count] = GetTimestampMs(header, record.TimestampDelta);
+                _partitionBuilder?.Codes[_count] = _span.Partition;
+                _offsetBuilder?.Codes[_count] = offset;
                 _count++;
             }
             else
@@ -221,7 +221,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 
         IsFull = chunkBytes > _maxBytes;
         _creditBytes = IsFull ? 0 : Math.Min(MaxCreditBytes, _maxBytes >> 5);
-        _memory.EnsureReserved(_bufferBytes + chunkBytes + (_growth * (_creditBytes + recordBytes)));
+        _memory.EnsureReserved(_bufferBytes + chunkBytes + (_decodedSizeFactor * (_creditBytes + recordBytes)));
         return !IsFull;
     }
 
@@ -269,7 +269,7 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool HasValidRowTime() => _timeColumn is null || _timeColumn.Codes[_count] is >= 0 and <= MaxTimeMs;
+    private bool HasValidRowTime() => _timeColumnBuilder is null || _timeColumnBuilder.Codes[_count] is >= 0 and <= MaxTimeMs;
 
     private bool TryReadColumns(RowFormat format, ReadOnlySpan<byte> bytes, int firstSlot)
     {

@@ -74,29 +74,29 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
     public const int Padding = 64;
 
     private readonly List<long[]> _buffers = [];
-    private readonly PeakMemory _values = new(memory);
+    private readonly PeakMemory _valueMemory = new(memory);
     private long _valueBytes;
 
     /// <summary>How many buffers are rented.</summary>
-    public int Used { get; private set; }
+    public int RentedCount { get; private set; }
 
     /// <returns>An uncleared buffer of at least <paramref name="length"/> + <see cref="Padding"/> elements.</returns>
     /// <exception cref="SqlException">The memory budget is exhausted.</exception>
     public long[] Rent(int length)
     {
-        if (Used == _buffers.Count)
+        if (RentedCount == _buffers.Count)
         {
             _buffers.Add([]);
         }
 
-        if (_buffers[Used].Length < length + Padding)
+        if (_buffers[RentedCount].Length < length + Padding)
         {
             var size = (int)BitOperations.RoundUpToPowerOf2((uint)length) + Padding;
-            memory.Add(sizeof(long) * (size - _buffers[Used].LongLength));
-            _buffers[Used] = new long[size];
+            memory.Add(sizeof(long) * (size - _buffers[RentedCount].LongLength));
+            _buffers[RentedCount] = new long[size];
         }
 
-        return _buffers[Used++];
+        return _buffers[RentedCount++];
     }
 
     /// <summary>Reserves memory for boxed values that were computed for the current batch.</summary>
@@ -104,26 +104,26 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
     public void ReserveValueBytes(long bytes)
     {
         _valueBytes += bytes;
-        _values.EnsureReserved(_valueBytes);
+        _valueMemory.EnsureReserved(_valueBytes);
     }
 
     /// <summary>Returns the most recently rented buffers to the pool.</summary>
-    /// <param name="rentedBefore">An earlier value of <see cref="Used"/>. The buffers rented since then are released.</param>
+    /// <param name="rentedBefore">An earlier value of <see cref="RentedCount"/>. The buffers rented since then are released.</param>
     /// <param name="bufferToKeep">A buffer that stays rented, or null.</param>
     public void Release(int rentedBefore, long[]? bufferToKeep = null)
     {
-        var index = bufferToKeep is null ? -1 : _buffers.IndexOf(bufferToKeep, rentedBefore, Used - rentedBefore);
-        Used = rentedBefore;
+        var index = bufferToKeep is null ? -1 : _buffers.IndexOf(bufferToKeep, rentedBefore, RentedCount - rentedBefore);
+        RentedCount = rentedBefore;
         if (index >= 0)
         {
             (_buffers[rentedBefore], _buffers[index]) = (_buffers[index], _buffers[rentedBefore]);
-            Used++;
+            RentedCount++;
         }
     }
 
     public void Reset()
     {
-        Used = 0;
+        RentedCount = 0;
         _valueBytes = 0;
     }
 
@@ -131,7 +131,7 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
     {
         memory.Add(-sizeof(long) * _buffers.Sum(buffer => buffer.LongLength));
         _buffers.Clear();
-        _values.Dispose();
+        _valueMemory.Dispose();
         Reset();
     }
 }

@@ -142,7 +142,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
                 var nonDigits = GetNonDigitMask(ref first, end);
                 var digits = BitOperations.TrailingZeroCount(nonDigits);
                 // The unsigned comparison also rejects a count of 0.
-                if ((uint)(digits - 1) >= step.PlainDigits)
+                if ((uint)(digits - 1) >= step.MaxSkippedDigits)
                 {
                     break;
                 }
@@ -154,11 +154,11 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
                 }
 
                 end += digits;
-                if (ByteAt(ref first, end) != step.Follower)
+                if (ByteAt(ref first, end) != step.ByteAfterValue)
                 {
                     // The fraction ends at the second non-digit.
                     var places = BitOperations.TrailingZeroCount(nonDigits & (nonDigits - 1)) - digits - 1;
-                    if (ByteAt(ref first, end) != '.' || (uint)(places - 1) >= step.PlainPlaces)
+                    if (ByteAt(ref first, end) != '.' || (uint)(places - 1) >= step.MaxSkippedPlaces)
                     {
                         break;
                     }
@@ -166,7 +166,7 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
                     // If the fraction continues beyond the loaded vector, the next byte is a digit and this check
                     // fails.
                     end += places + 1;
-                    if (ByteAt(ref first, end) != step.Follower)
+                    if (ByteAt(ref first, end) != step.ByteAfterValue)
                     {
                         break;
                     }
@@ -338,8 +338,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         {
             var fraction = places == 0
                 ? 0
-                : ParseDigits(ref first, at + digits + 1, places) * Layout.Powers[step.Scale - places];
-            var magnitude = (ParseDigits(ref first, at, digits) * Layout.Powers[step.Scale]) + fraction;
+                : ParseDigits(ref first, at + digits + 1, places) * Layout.PowersOfTen[step.Scale - places];
+            var magnitude = (ParseDigits(ref first, at, digits) * Layout.PowersOfTen[step.Scale]) + fraction;
             builder.Codes[row] = sign * magnitude;
 
             if (sign < 0 && magnitude == 0)
@@ -396,8 +396,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         else
         {
             var fraction = places == 0 ? 0 : ParseDigits(ref first, end - places, places);
-            var unscaled = (ParseDigits(ref first, at, digits) * Layout.Powers[places]) + fraction;
-            magnitude = unscaled / (double)Layout.Powers[places];
+            var unscaled = (ParseDigits(ref first, at, digits) * Layout.PowersOfTen[places]) + fraction;
+            magnitude = unscaled / (double)Layout.PowersOfTen[places];
         }
 
         builder.Codes[row] = Layout.EncodeDouble(isNegative ? -magnitude : magnitude);

@@ -53,10 +53,10 @@ internal sealed class JsonStep
     /// <summary>
     /// The maximum digits before and after the decimal point for a number to be skipped without further validation.
     /// </summary>
-    public uint PlainDigits, PlainPlaces;
+    public uint MaxSkippedDigits, MaxSkippedPlaces;
 
     /// <summary>The byte that is expected after the value.</summary>
-    public byte Follower;
+    public byte ByteAfterValue;
 
     /// <summary>
     /// Sets the next step and computes the derived fields. Call it after setting <see cref="Value"/>.
@@ -65,10 +65,10 @@ internal sealed class JsonStep
     {
         const int maxDigits = 15;
         Next = next;
-        Follower = next?.Text[0] ?? 0;
+        ByteAfterValue = next?.Text[0] ?? 0;
         IsSkippable = Builder is null && Value is not (JsonValue.Boolean or JsonValue.Other);
-        PlainDigits = (uint)Math.Clamp(WholeDigits, 0, maxDigits);
-        PlainPlaces = (uint)(Value == JsonValue.Double ? maxDigits : Scale);
+        MaxSkippedDigits = (uint)Math.Clamp(WholeDigits, 0, maxDigits);
+        MaxSkippedPlaces = (uint)(Value == JsonValue.Double ? maxDigits : Scale);
     }
 }
 

@@ -238,7 +238,7 @@ internal static class Kernels
 
     private static ColumnVector? Rescale(ColumnVector values, int scale, ColumnBatch batch)
     {
-        var factor = Layout.Powers[scale - values.Layout.Scale];
+        var factor = Layout.PowersOfTen[scale - values.Layout.Scale];
         if (factor == 1)
         {
             return values;

@@ -38,7 +38,7 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
 
     private static readonly object True = true, False = false;
 
-    public static ReadOnlySpan<long> Powers =>
+    public static ReadOnlySpan<long> PowersOfTen =>
     [
         1, 10, 100, 1_000, 10_000, 100_000, 1_000_000, 10_000_000, 100_000_000, 1_000_000_000, 10_000_000_000,
         100_000_000_000, 1_000_000_000_000,

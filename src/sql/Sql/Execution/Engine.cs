@@ -250,7 +250,7 @@ internal sealed class Engine(
         }
 
         var catalog = Catalog;
-        var change = SourceCreation.Prepare(ViewCreation.Check(create, catalog), settings, topicCreator, isReplayed);
+        var change = SourceCreation.Prepare(ViewCreation.CheckDoesNotWriteToViewTopic(create, catalog), settings, topicCreator, isReplayed);
         return Replacement.Check(catalog, change);
     }
 

@@ -47,11 +47,11 @@ internal sealed class JoinedInput : Input
         var (leftOperand, rightOperand) = AssignOperandsToSides(on, left, right);
         _leftSide = new JoinSide(left, leftOperand, $"{prefix}Left", functions);
         _rightSide = new JoinSide(right, rightOperand, $"{prefix}Right", functions);
-        IsForeign = left.IsTable && !_leftSide.IsKey;
+        IsForeignKeyJoin = left.IsTable && !_leftSide.IsKey;
         _partitioning = JoinPartitioning.Of(_leftSide, _rightSide, movesStreams);
-        new JoinRules(_leftSide, _rightSide, clause, IsForeign).Check(on, _partitioning);
+        new JoinRules(_leftSide, _rightSide, clause, IsForeignKeyJoin).Check(on, _partitioning);
 
-        if (IsForeign)
+        if (IsForeignKeyJoin)
         {
             SameAsKey = left.SameAsKey;
             _keyColumns = [];
@@ -71,7 +71,7 @@ internal sealed class JoinedInput : Input
         ];
         IReadOnlyList<ScopeColumn> columns = [.. left.Scope.Columns, .. right.Scope.Columns];
         var isLastJoin = prefix.Length == 0;
-        if (isLastJoin && !IsForeign && _keyColumns.Count == 0)
+        if (isLastJoin && !IsForeignKeyJoin && _keyColumns.Count == 0)
         {
             _syntheticKey = new ScopeColumn(null, FindUnusedKeyName(columns), _leftSide.On.Type!);
             Selectable = [_syntheticKey, .. Selectable];
@@ -84,7 +84,7 @@ internal sealed class JoinedInput : Input
     }
 
     /// <summary>Whether it is a foreign-key join: rows of the left table refer to rows of the right table.</summary>
-    public bool IsForeign { get; }
+    public bool IsForeignKeyJoin { get; }
 
     public override Source Source { get; }
 
@@ -100,7 +100,7 @@ internal sealed class JoinedInput : Input
     {
         get
         {
-            if (IsForeign)
+            if (IsForeignKeyJoin)
             {
                 return _left.Keys;
             }
@@ -114,11 +114,11 @@ internal sealed class JoinedInput : Input
 
     public override IReadOnlyList<ScopeColumn> SelectableWithoutKey { get; }
 
-    public override Source? Partitioning => IsForeign ? _left.Partitioning : _partitioning.Source;
+    public override Source? Partitioning => IsForeignKeyJoin ? _left.Partitioning : _partitioning.Source;
 
-    public override string KeyRole => IsForeign ? _left.KeyRole : "join expression";
+    public override string KeyRole => IsForeignKeyJoin ? _left.KeyRole : "join expression";
 
-    public override IReadOnlyList<SqlType> KeyTypes => IsForeign ? _left.KeyTypes : [_leftSide.On.Type!];
+    public override IReadOnlyList<SqlType> KeyTypes => IsForeignKeyJoin ? _left.KeyTypes : [_leftSide.On.Type!];
 
     public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder)
     {
@@ -164,7 +164,7 @@ internal sealed class JoinedInput : Input
 
     public override KTable<SqlKey, object?[]> Table(StreamsBuilder builder)
     {
-        if (IsForeign)
+        if (IsForeignKeyJoin)
         {
             return JoinByForeignKey(builder);
         }

@@ -28,7 +28,7 @@ internal sealed class Planner(
         var input = CreateInput(query);
         query = SelectAliases.ResolveInKeys(query, input.Scope.Columns);
         var rules = new QueryRules(query, input, functions);
-        if (isForReader && query.GroupBy.Count == 0 && rules.Aggregate is not null)
+        if (isForReader && query.GroupBy.Count == 0 && rules.FirstAggregateCall is not null)
         {
             // An aggregate without GROUP BY: group by a constant, so that all rows form one group.
             query = query with { GroupBy = [new Literal(1)] };
@@ -152,7 +152,7 @@ internal sealed class Planner(
     {
         if (newKey is not null)
         {
-            return newKey.Wanted;
+            return newKey.RequiredExpressions;
         }
 
         if (query.GroupBy.Count > 0)
@@ -241,7 +241,7 @@ internal sealed class Planner(
         var compiler = new ExpressionCompiler(tableCalls.Scope, functions);
         var keyRole = newKey is null ? input.KeyRole : "partitioning expression";
         var (keys, values) = ResultKeys.SplitKeysAndValues(
-            tableCalls.Items, newKey?.Wanted ?? input.Keys, input, keyRole);
+            tableCalls.Items, newKey?.RequiredExpressions ?? input.Keys, input, keyRole);
         var keyColumns = CompileColumns(keys, compiler);
         var valueColumns = CompileColumns(values, compiler);
         var builder = new StreamsBuilder();
@@ -325,7 +325,7 @@ internal sealed class Planner(
             var leftCount = partitionsOf?.Invoke(input.Source.Topic);
             var rightCount = partitionsOf?.Invoke(right.Source.Topic);
             var countsDiffer = leftCount is not null && rightCount is not null && leftCount != rightCount;
-            if (countsDiffer && !joined.IsForeign)
+            if (countsDiffer && !joined.IsForeignKeyJoin)
             {
                 throw new SqlException(
                     $"`{query.From.Known}` has {leftCount} partitions and `{right.Alias}` has {rightCount}, but a join needs equal numbers. "

@@ -11,7 +11,7 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     private static readonly string[] WindowBounds = ["WINDOWSTART", "WINDOWEND"];
 
     /// <summary>The first call of an aggregate function; null where there is none.</summary>
-    public Call? Aggregate => SelectedCalls.FirstOrDefault(call => functions.HasAggregate(call.Name));
+    public Call? FirstAggregateCall => SelectedCalls.FirstOrDefault(call => functions.HasAggregate(call.Name));
 
     /// <summary>All function calls in the select list, including nested ones.</summary>
     private IEnumerable<Call> SelectedCalls => query.Items.Select(item => item.Value)
@@ -115,7 +115,7 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
                 "A table with windows cannot be the input of a persistent query. Declare a stream on its topic, and read that.");
         }
 
-        if (query.GroupBy.Count == 0 && Aggregate is { } call)
+        if (query.GroupBy.Count == 0 && FirstAggregateCall is { } call)
         {
             throw new SqlException($"The aggregate {call.Name} needs groups to work on. Add GROUP BY.");
         }

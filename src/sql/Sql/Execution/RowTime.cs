@@ -10,7 +10,7 @@ namespace Milena.Sql.Execution;
 internal sealed class RowTime
 {
     /// <summary>Records with this timestamp are skipped.</summary>
-    private static readonly DateTimeOffset NoTime = DateTimeOffset.UnixEpoch.AddMilliseconds(-1);
+    private static readonly DateTimeOffset InvalidTimestamp = DateTimeOffset.UnixEpoch.AddMilliseconds(-1);
 
     private readonly string _columnName;
     private readonly int _columnIndex;
@@ -56,17 +56,17 @@ internal sealed class RowTime
 
     /// <returns>A time before 1970 if the column has no valid time.</returns>
     public DateTimeOffset Read(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) =>
-        ExtractTime(record) ?? NoTime;
+        ExtractTime(record) ?? InvalidTimestamp;
 
     /// <summary>
     /// As <see cref="Read"/>, for queries that fail on a record without a valid time. Such a record keeps its own
-    /// timestamp, so that it reaches <see cref="Require"/>.
+    /// timestamp, so that it reaches <see cref="RequireValidTime"/>.
     /// </summary>
-    public DateTimeOffset ReadOrKeep(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) =>
+    public DateTimeOffset ReadOrUseRecordTimestamp(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) =>
         ExtractTime(record) ?? record.Timestamp;
 
     /// <exception cref="SqlException">The record has no time.</exception>
-    public void Require(in Record<SqlKey, object?[]> record)
+    public void RequireValidTime(in Record<SqlKey, object?[]> record)
     {
         if (record.HasValue && ExtractTime(record) is null)
         {

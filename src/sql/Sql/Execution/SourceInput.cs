@@ -21,7 +21,7 @@ internal sealed class SourceInput : Input
         [new(null, "WINDOWSTART", SqlType.Bigint), new(null, "WINDOWEND", SqlType.Bigint)];
 
     private readonly string? _storePrefix;
-    private readonly bool _requiresTimes;
+    private readonly bool _throwsOnInvalidTimestamp;
     private readonly bool _needsPseudocolumns;
 
     /// <param name="alias">The name by which the query refers to the source.</param>
@@ -40,7 +40,7 @@ internal sealed class SourceInput : Input
         Source = source;
         Alias = alias;
         _storePrefix = name;
-        _requiresTimes = requiresTimes;
+        _throwsOnInvalidTimestamp = requiresTimes;
         _needsPseudocolumns = tellsOfRecords;
         List<ScopeColumn> ToScopeColumns(IEnumerable<Column> columns) =>
             [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
@@ -108,10 +108,10 @@ internal sealed class SourceInput : Input
         TimestampExtractor<SqlKey, object?[]>? extractTimestamp = null;
         if (time is not null)
         {
-            extractTimestamp = _requiresTimes ? time.ReadOrKeep : time.Read;
+            extractTimestamp = _throwsOnInvalidTimestamp ? time.ReadOrUseRecordTimestamp : time.Read;
         }
 
-        var requiredTime = _requiresTimes ? time : null;
+        var requiredTime = _throwsOnInvalidTimestamp ? time : null;
         var keyFormat = new KeyFormat(Source.CreateKeyFormat(), Window);
         return builder
             .Stream<SqlKey, object?[]>(Source.Topic, keyFormat, valueFormat, extractTimestamp)
@@ -123,13 +123,13 @@ internal sealed class SourceInput : Input
     private sealed class Expansion(Source source, int columnCount, RowTime? requiredTime, bool needsPseudocolumns)
         : Processor<SqlKey, object?[], SqlKey, object?[]>
     {
-        private readonly int _firstValue = source.Keys.Count;
-        private readonly int _firstHeader = source.Keys.Count + source.Values.Count;
+        private readonly int _firstValueIndex = source.Keys.Count;
+        private readonly int _firstHeaderIndex = source.Keys.Count + source.Values.Count;
         private readonly string?[] _headers = [.. source.Headers.Select(header => header.Header)];
 
         public override void Process(Record<SqlKey, object?[]> record)
         {
-            requiredTime?.Require(record);
+            requiredTime?.RequireValidTime(record);
             if (!record.HasValue)
             {
                 Context.Forward(record);
@@ -142,8 +142,8 @@ internal sealed class SourceInput : Input
                 record.Key.Values.AsSpan().CopyTo(row);
             }
 
-            record.Value.AsSpan().CopyTo(row.AsSpan(_firstValue));
-            var index = _firstHeader;
+            record.Value.AsSpan().CopyTo(row.AsSpan(_firstValueIndex));
+            var index = _firstHeaderIndex;
             foreach (var header in _headers)
             {
                 row[index++] = header is null

@@ -19,12 +19,12 @@ internal sealed class SourceProperties
         "VALUE_PROTOBUF_NULLABLE_REPRESENTATION", "SOURCE_CONNECTOR", "SOURCED_BY_CONNECTOR", "QUERY_ID",
     };
 
-    private readonly IReadOnlyDictionary<string, object?> _given;
+    private readonly IReadOnlyDictionary<string, object?> _properties;
 
     /// <exception cref="SqlException">A property is unknown, or they contradict each other.</exception>
     public SourceProperties(IReadOnlyDictionary<string, object?> properties)
     {
-        _given = properties;
+        _properties = properties;
         if (properties.Keys.FirstOrDefault(name => !KnownProperties.Contains(name)) is { } unknown)
         {
             var hint = Spelling.Suggest(unknown, KnownProperties);
@@ -42,7 +42,7 @@ internal sealed class SourceProperties
     }
 
     /// <summary>The properties as written in the statement.</summary>
-    public IReadOnlyDictionary<string, object?> Given => _given;
+    public IReadOnlyDictionary<string, object?> Given => _properties;
 
     public string? Topic => GetText("KAFKA_TOPIC");
 
@@ -235,5 +235,5 @@ internal sealed class SourceProperties
     }
 
     private string? GetText(string name) =>
-        _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+        _properties.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 }

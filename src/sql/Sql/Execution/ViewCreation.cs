@@ -55,7 +55,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
         }
 
         sink.RegisterSchemas(onlyFirst: false);
-        return new AddQuery(null, QueryPlanner.Everything, sink, CreatesSink: true, OrReplace: false, settings)
+        return new AddQuery(null, QueryPlanner.SelectStar, sink, CreatesSink: true, OrReplace: false, settings)
         {
             View = new SavedView(
                 create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name)),
@@ -90,7 +90,7 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
     }
 
     /// <exception cref="SqlException">The new stream or table would allow inserts into a view's topic.</exception>
-    public static CreateSource Check(CreateSource create, Catalog catalog)
+    public static CreateSource CheckDoesNotWriteToViewTopic(CreateSource create, Catalog catalog)
     {
         var topic = new SourceProperties(create.Properties).Topic;
         var othersOnTopic = catalog.Sources.Values.Where(other => other.Topic == topic && other.Name != create.Name);

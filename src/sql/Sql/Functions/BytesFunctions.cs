@@ -12,15 +12,15 @@ internal static class BytesFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("TO_BYTES", "The bytes of a text in an encoding." + EncodingsNote)
-            .Form(
+            .AddOverload(
                 "text STRING, encoding STRING -> BYTES",
                 arguments => ToBytes((string)arguments[0]!, (string)arguments[1]!));
         catalog.Define("FROM_BYTES", "Bytes as a text in an encoding." + EncodingsNote)
-            .Form(
+            .AddOverload(
                 "bytes BYTES, encoding STRING -> STRING",
                 arguments => FromBytes((byte[])arguments[0]!, (string)arguments[1]!));
         catalog.Define("ENCODE", "Brings a text from one encoding into another." + EncodingsNote)
-            .Form(
+            .AddOverload(
                 "text STRING, from STRING, to STRING -> STRING",
                 arguments => ConvertEncoding((string)arguments[0]!, (string)arguments[1]!, (string)arguments[2]!));
         DefineNumberFromBytes(
@@ -103,8 +103,8 @@ internal static class BytesFunctions
         }
 
         catalog.Define(name, description, category: "CONVERSIONS")
-            .Form($"bytes BYTES -> {type}", arguments => ReadNumber((byte[])arguments[0]!, "BIG_ENDIAN"))
-            .Form(
+            .AddOverload($"bytes BYTES -> {type}", arguments => ReadNumber((byte[])arguments[0]!, "BIG_ENDIAN"))
+            .AddOverload(
                 $"bytes BYTES, order STRING -> {type}",
                 arguments => ReadNumber((byte[])arguments[0]!, (string)arguments[1]!));
     }

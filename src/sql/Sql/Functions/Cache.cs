@@ -10,7 +10,7 @@ internal sealed class Cache<T>(Func<string, T> make)
     private const int MaxTotalLength = 100_000;
 
     /// <summary>The number of bytes that building a value may allocate per character of its string.</summary>
-    private const long CharacterBytes = 512;
+    private const long BytesPerCharacter = 512;
 
     private readonly ConcurrentDictionary<string, T> _values = new();
     private int _totalLength;
@@ -22,7 +22,7 @@ internal sealed class Cache<T>(Func<string, T> make)
             return cached;
         }
 
-        CallGuard.Reserve(CharacterBytes * Math.Min(text.Length, MaxLength));
+        CallGuard.Reserve(BytesPerCharacter * Math.Min(text.Length, MaxLength));
 
         // Limit length and count, so that strings that differ in every row do not fill the memory.
         if (text.Length > MaxLength)

@@ -5,50 +5,50 @@ namespace Milena.Sql.Functions;
 /// <summary>Array functions. Null is treated as an ordinary item that equals another null.</summary>
 internal static class CollectionFunctions
 {
-    private static readonly IEqualityComparer<object?> SameValues = new ValueComparer();
+    private static readonly IEqualityComparer<object?> SqlValueComparer = new ValueComparer();
 
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("ARRAY_LENGTH", "The number of items of an array.")
-            .Form("items ARRAY<T> -> INTEGER", arguments => AsList(arguments[0]).Count);
+            .AddOverload("items ARRAY<T> -> INTEGER", arguments => AsList(arguments[0]).Count);
         catalog.Define("ARRAY_CONTAINS", "Whether an array has an item; false for a null array.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, item T -> BOOLEAN",
-                arguments => arguments[0] is not null && AsList(arguments[0]).Contains(arguments[1], SameValues),
+                arguments => arguments[0] is not null && AsList(arguments[0]).Contains(arguments[1], SqlValueComparer),
                 takesNull: true);
         catalog.Define("ARRAY_DISTINCT", "The different items of an array, in the order in which they come first.")
-            .Form("items ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Distinct(SameValues).ToList());
+            .AddOverload("items ARRAY<T> -> ARRAY<T>", arguments => AsList(arguments[0]).Distinct(SqlValueComparer).ToList());
         catalog.Define("ARRAY_EXCEPT", "The different items of one array that another does not have.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, without ARRAY<T> -> ARRAY<T>",
-                arguments => AsList(arguments[0]).Except(AsList(arguments[1]), SameValues).ToList());
+                arguments => AsList(arguments[0]).Except(AsList(arguments[1]), SqlValueComparer).ToList());
         catalog.Define("ARRAY_INTERSECT", "The different items that both arrays have.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
-                arguments => AsList(arguments[0]).Intersect(AsList(arguments[1]), SameValues).ToList());
+                arguments => AsList(arguments[0]).Intersect(AsList(arguments[1]), SqlValueComparer).ToList());
         catalog.Define("ARRAY_UNION", "The different items of both arrays.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
-                arguments => AsList(arguments[0]).Union(AsList(arguments[1]), SameValues).ToList());
+                arguments => AsList(arguments[0]).Union(AsList(arguments[1]), SqlValueComparer).ToList());
         catalog.Define("ARRAY_CONCAT", "The items of one array, and those of another behind them.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
                 arguments => ConcatArrays(arguments[0], arguments[1]),
                 takesNull: true);
         catalog.Define("ARRAY_REMOVE", "An array without all items that are the same as a value.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, item T -> ARRAY<T>",
                 arguments => RemoveItem(arguments[0], arguments[1]),
                 takesNull: true);
         catalog.Define("ARRAY_MAX", "The largest item of an array; nulls are ignored.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T> -> T",
                 arguments => AsList(arguments[0])
                     .OfType<object>()
                     .DefaultIfEmpty(null!)
                     .Max(Comparer<object>.Create(Values.Compare)));
         catalog.Define("ARRAY_MIN", "The smallest item of an array; nulls are ignored.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T> -> T",
                 arguments => AsList(arguments[0])
                     .OfType<object>()
@@ -56,14 +56,14 @@ internal static class CollectionFunctions
                     .Min(Comparer<object>.Create(Values.Compare)));
         catalog.Define(
             "ARRAY_SORT", "The items of an array in ascending (ASC) or descending (DESC) order; nulls come last.")
-            .Form("items ARRAY<T> -> ARRAY<T>", arguments => SortItems(AsList(arguments[0]), "ASC"))
-            .Form(
+            .AddOverload("items ARRAY<T> -> ARRAY<T>", arguments => SortItems(AsList(arguments[0]), "ASC"))
+            .AddOverload(
                 "items ARRAY<T>, direction STRING -> ARRAY<T>",
                 arguments => SortItems(AsList(arguments[0]), (string)arguments[1]!));
         catalog.Define(
             "ARRAY_JOIN", "The items of an array as one text with a delimiter between them, a comma unless given.")
-            .FormOfTypes("items ARRAY<T> -> STRING", types => arguments => JoinItems(arguments[0], types[0], ","))
-            .FormOfTypes(
+            .AddOverloadFactory("items ARRAY<T> -> STRING", types => arguments => JoinItems(arguments[0], types[0], ","))
+            .AddOverloadFactory(
                 "items ARRAY<T>, delimiter STRING -> STRING",
                 types => arguments => JoinItems(arguments[0], types[0], (string?)arguments[1] ?? ""),
                 takesNull: true);
@@ -71,14 +71,14 @@ internal static class CollectionFunctions
             "SLICE",
             "The items of an array from one position to another, both included and counted from 1. Null stands for the first or last; "
                 + "null is the result where the array is shorter.")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, from INTEGER, to INTEGER -> ARRAY<T>",
                 arguments => arguments[0] is null
                     ? null
                     : SliceItems(AsList(arguments[0]), (int?)arguments[1], (int?)arguments[2]),
                 takesNull: true);
         catalog.Define("AS_VALUE", "The same value. It copies a key column into the value of a record.")
-            .Form("key T -> T", arguments => arguments[0]);
+            .AddOverload("key T -> T", arguments => arguments[0]);
         DefineLambdaFunctions(catalog);
     }
 
@@ -88,20 +88,20 @@ internal static class CollectionFunctions
             "TRANSFORM",
             "Each item of an array, or each key and value of a map, as functions change it.",
             category: "LAMBDA")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, change (T) => U -> ARRAY<U>",
                 arguments => AsList(arguments[0]).ConvertAll(item => InvokeAndReserve(arguments[1], item)))
-            .Form(
+            .AddOverload(
                 "map MAP<K, V>, key (K, V) => T, value (K, V) => U -> MAP<T, U>",
                 arguments => MapFunctions.Transform(MapFunctions.AsMap(arguments[0]), arguments[1], arguments[2]));
         catalog.Define(
             "FILTER",
             "The items of an array, or the entries of a map, for which a function gives true.",
             category: "LAMBDA")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, condition (T) => BOOLEAN -> ARRAY<T>",
                 arguments => AsList(arguments[0]).FindAll(item => InvokeLambda(arguments[1], item) is true))
-            .Form(
+            .AddOverload(
                 "map MAP<K, V>, condition (K, V) => BOOLEAN -> MAP<K, V>",
                 arguments => MapFunctions.AsMap(arguments[0])
                     .Where(entry => InvokeLambda(arguments[1], entry.Key, entry.Value) is true)
@@ -110,11 +110,11 @@ internal static class CollectionFunctions
             "REDUCE",
             "Goes through an array or a map with a function that gets what it gave last, and an item or a key and value.",
             category: "LAMBDA")
-            .Form(
+            .AddOverload(
                 "items ARRAY<T>, start S, next (S, T) => S -> S",
                 arguments => ReduceArray(arguments[0], arguments[1], arguments[2]),
                 takesNull: true)
-            .Form(
+            .AddOverload(
                 "map MAP<K, V>, start S, next (S, K, V) => S -> S",
                 arguments => ReduceMap(arguments[0], arguments[1], arguments[2]),
                 takesNull: true);

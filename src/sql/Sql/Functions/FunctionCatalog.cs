@@ -55,7 +55,7 @@ internal sealed class FunctionCatalog
 {
     private readonly Dictionary<string, Definition> _byName;
     private readonly IReadOnlyDictionary<string, AggregateDefinition> _aggregates;
-    private string _category = "";
+    private string _currentCategory = "";
 
     private FunctionCatalog(
         Dictionary<string, Definition> byName, IReadOnlyDictionary<string, AggregateDefinition> aggregates)
@@ -97,7 +97,7 @@ internal sealed class FunctionCatalog
     public Definition Define(
         string name, string description, FunctionKind kind = FunctionKind.Scalar, string? category = null)
     {
-        var definition = new Definition(name, description, kind, category ?? _category);
+        var definition = new Definition(name, description, kind, category ?? _currentCategory);
         _byName[name] = definition;
         return definition;
     }
@@ -195,7 +195,7 @@ internal sealed class FunctionCatalog
         Function? best = null;
         Dictionary<string, SqlType>? bestBindings = null;
         var bestDistance = int.MaxValue;
-        foreach (var form in definition.Forms)
+        foreach (var form in definition.Overloads)
         {
             if (form.Signature.Match(arguments, out var bindings) is { } distance && distance < bestDistance)
             {
@@ -207,7 +207,7 @@ internal sealed class FunctionCatalog
 
         if (best is null)
         {
-            throw CreateNoOverloadError(definition.Name, arguments, definition.Forms.Select(form => form.Signature));
+            throw CreateNoOverloadError(definition.Name, arguments, definition.Overloads.Select(form => form.Signature));
         }
 
         return (best, bestBindings!);
@@ -218,7 +218,7 @@ internal sealed class FunctionCatalog
         definition.Kind,
         definition.Category,
         definition.Description,
-        [.. definition.Forms.Select(form => form.Signature)],
+        [.. definition.Overloads.Select(form => form.Signature)],
         definition.Origin);
 
     private static FunctionDescription DescribeAggregate(AggregateDefinition aggregate) => new(
@@ -248,7 +248,7 @@ internal sealed class FunctionCatalog
 
     private void AddCategory(string category, Action<FunctionCatalog> defineFunctions)
     {
-        _category = category;
+        _currentCategory = category;
         defineFunctions(this);
     }
 
@@ -261,7 +261,7 @@ internal sealed class FunctionCatalog
     /// <summary>A function with all its overloads.</summary>
     internal sealed class Definition(string name, string description, FunctionKind kind, string category)
     {
-        private readonly List<Function> _forms = [];
+        private readonly List<Function> _overloads = [];
 
         public string Name => name;
 
@@ -273,39 +273,39 @@ internal sealed class FunctionCatalog
 
         public FunctionOrigin Origin { get; init; } = FunctionOrigin.Internal;
 
-        public IReadOnlyList<Function> Forms => _forms;
+        public IReadOnlyList<Function> Overloads => _overloads;
 
         /// <param name="signature">The parameter and result types.</param>
-        public Definition Form(
+        public Definition AddOverload(
             string signature,
             Func<object?[], object?> call,
             bool takesNull = false,
             Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null) =>
-            FormOfResult(signature, (arguments, _) => call(arguments), takesNull, resultOf);
+            AddOverloadWithResultType(signature, (arguments, _) => call(arguments), takesNull, resultOf);
 
         /// <param name="call">Also receives the result type.</param>
-        public Definition FormOfResult(
+        public Definition AddOverloadWithResultType(
             string signature,
             Func<object?[], SqlType, object?> call,
             bool takesNull = false,
             Func<IReadOnlyList<SqlType?>, SqlType?>? resultOf = null)
         {
-            _forms.Add(new Function(name, Signature.Parse(signature), call, takesNull, ResultOf: resultOf));
+            _overloads.Add(new Function(name, Signature.Parse(signature), call, takesNull, ResultOf: resultOf));
             return this;
         }
 
         /// <param name="call">Also receives the result type.</param>
         public Definition Form(Signature signature, Func<object?[], SqlType, object?> call, bool takesNull)
         {
-            _forms.Add(new Function(name, signature, call, takesNull));
+            _overloads.Add(new Function(name, signature, call, takesNull));
             return this;
         }
 
         /// <param name="prepare">Creates the implementation for given argument types.</param>
-        public Definition FormOfTypes(
+        public Definition AddOverloadFactory(
             string signature, Func<IReadOnlyList<SqlType?>, Func<object?[], object?>> prepare, bool takesNull = false)
         {
-            _forms.Add(new Function(
+            _overloads.Add(new Function(
                 name,
                 Signature.Parse(signature),
                 (_, _) => throw new InvalidOperationException($"{name} is not prepared."),

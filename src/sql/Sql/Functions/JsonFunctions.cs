@@ -12,36 +12,36 @@ internal static class JsonFunctions
         catalog.Define(
             "EXTRACTJSONFIELD",
             "What is at a path such as $.items[0].name of a JSON text, as a text; null where there is nothing.")
-            .Form(
+            .AddOverload(
                 "json STRING, path STRING -> STRING",
                 arguments => ExtractField(JsonTexts.Parse((string)arguments[0]!), Paths.Get((string)arguments[1]!)));
         catalog.Define("IS_JSON_STRING", "Whether a text is JSON.")
-            .Form("text STRING -> BOOLEAN", arguments => arguments[0] is string text && IsJson(text), takesNull: true);
+            .AddOverload("text STRING -> BOOLEAN", arguments => arguments[0] is string text && IsJson(text), takesNull: true);
         catalog.Define("JSON_ARRAY_CONTAINS", "Whether the array of a JSON text has a value of the same type.")
-            .Form(
+            .AddOverload(
                 "json STRING, value T -> BOOLEAN",
                 arguments => arguments[0] is string text && ArrayContains(text, arguments[1]),
                 takesNull: true);
         catalog.Define(
             "JSON_ARRAY_LENGTH", "The number of items in the array of a JSON text; null where it is no array.")
-            .Form("json STRING -> INTEGER", arguments => GetArrayLength((string)arguments[0]!));
+            .AddOverload("json STRING -> INTEGER", arguments => GetArrayLength((string)arguments[0]!));
         catalog.Define(
             "JSON_CONCAT",
             "Joins JSON texts: objects into one object, where the last value of a name counts, and all else into one array.")
-            .Form(
+            .AddOverload(
                 "first STRING, texts STRING... -> STRING",
                 arguments => ConcatDocuments([.. arguments.Select(text => JsonTexts.Parse((string)text!))]));
         catalog.Define("JSON_ITEMS", "The items in the array of a JSON text, each as JSON.")
-            .Form("json STRING -> ARRAY<STRING>", arguments => GetItems((string)arguments[0]!));
+            .AddOverload("json STRING -> ARRAY<STRING>", arguments => GetItems((string)arguments[0]!));
         catalog.Define("JSON_KEYS", "The names in the object of a JSON text; null where it is no object.")
-            .Form("json STRING -> ARRAY<STRING>", arguments => GetKeys((string)arguments[0]!));
+            .AddOverload("json STRING -> ARRAY<STRING>", arguments => GetKeys((string)arguments[0]!));
         catalog.Define(
             "JSON_RECORDS",
             "The names and values in the object of a JSON text as a map of texts; null where it is no object.")
-            .Form("json STRING -> MAP<STRING, STRING>", arguments => GetRecords((string)arguments[0]!));
+            .AddOverload("json STRING -> MAP<STRING, STRING>", arguments => GetRecords((string)arguments[0]!));
         catalog.Define(
             "TO_JSON_STRING", "Any value as JSON. Names are sorted; dates and times are texts, and bytes base64.")
-            .FormOfTypes("value T -> STRING", types => arguments => ToJson(arguments[0], types[0]), takesNull: true);
+            .AddOverloadFactory("value T -> STRING", types => arguments => ToJson(arguments[0], types[0]), takesNull: true);
     }
 
     private static int? GetArrayLength(string text)

@@ -9,26 +9,26 @@ internal static class MapFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("AS_MAP", "A map of an array with keys and one with values. Keys without a value have null.")
-            .Form(
+            .AddOverload(
                 "keys ARRAY<STRING>, values ARRAY<T> -> MAP<STRING, T>",
                 arguments =>
                     ZipToMap(CollectionFunctions.AsList(arguments[0]), CollectionFunctions.AsList(arguments[1])));
         catalog.Define("MAP_KEYS", "The keys of a map.")
-            .Form(
+            .AddOverload(
                 "map MAP<K, V> -> ARRAY<K>",
                 arguments => InJavaOrder(arguments[0]).Select(entry => (object?)entry.Key).ToList());
         catalog.Define("MAP_VALUES", "The values of a map, in the order of MAP_KEYS.")
-            .Form(
+            .AddOverload(
                 "map MAP<K, V> -> ARRAY<V>",
                 arguments => InJavaOrder(arguments[0]).Select(entry => entry.Value).ToList());
         catalog.Define("MAP_UNION", "The entries of two maps; where both have a key, the value of the second.")
-            .Form(
+            .AddOverload(
                 "map MAP<K, V>, others MAP<K, V> -> MAP<K, V>",
                 arguments => MergeMaps([.. arguments.OfType<Dictionary<object, object?>>()]),
                 takesNull: true);
         catalog.Define(
             "ENTRIES", "The entries of a map as structs with the key K and the value V, sorted by key if wanted.")
-            .Form(
+            .AddOverload(
                 "map MAP<STRING, V>, is_sorted BOOLEAN -> ARRAY<STRUCT<K STRING, V V>>",
                 arguments => GetEntries(arguments[0], (bool)arguments[1]!));
     }

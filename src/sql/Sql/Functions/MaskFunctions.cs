@@ -16,8 +16,8 @@ internal static class MaskFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("MASK", "Hides a text." + MaskingNote)
-            .Form("text STRING -> STRING", arguments => MaskRange((string)arguments[0]!, 0, int.MaxValue, DefaultMasks))
-            .Form(
+            .AddOverload("text STRING -> STRING", arguments => MaskRange((string)arguments[0]!, 0, int.MaxValue, DefaultMasks))
+            .AddOverload(
                 "text STRING, upper STRING, lower STRING, digit STRING, other STRING -> STRING",
                 arguments => arguments[0] is string text ? MaskRange(text, 0, int.MaxValue, arguments[1..]) : null,
                 takesNull: true);
@@ -57,8 +57,8 @@ internal static class MaskFunctions
         }
 
         catalog.Define(name, description + MaskingNote)
-            .Form("text STRING, count INTEGER -> STRING", arguments => ApplyMask(arguments, DefaultMasks))
-            .Form(
+            .AddOverload("text STRING, count INTEGER -> STRING", arguments => ApplyMask(arguments, DefaultMasks))
+            .AddOverload(
                 "text STRING, count INTEGER, upper STRING, lower STRING, digit STRING, other STRING -> STRING",
                 arguments => ApplyMask(arguments, arguments[2..]),
                 takesNull: true);

@@ -30,14 +30,14 @@ internal static class NumberFunctions
     {
         foreach (var (name, description, call) in UnaryDoubleFunctions)
         {
-            catalog.Define(name, description).Form("value DOUBLE -> DOUBLE", arguments => call((double)arguments[0]!));
+            catalog.Define(name, description).AddOverload("value DOUBLE -> DOUBLE", arguments => call((double)arguments[0]!));
         }
 
         catalog.Define("ABS", "A number without its sign.")
-            .Form("value INTEGER -> INTEGER", arguments => RemoveSign(arguments[0]!))
-            .Form("value BIGINT -> BIGINT", arguments => RemoveSign(arguments[0]!))
-            .Form("value DOUBLE -> DOUBLE", arguments => Math.Abs((double)arguments[0]!))
-            .Form(
+            .AddOverload("value INTEGER -> INTEGER", arguments => RemoveSign(arguments[0]!))
+            .AddOverload("value BIGINT -> BIGINT", arguments => RemoveSign(arguments[0]!))
+            .AddOverload("value DOUBLE -> DOUBLE", arguments => Math.Abs((double)arguments[0]!))
+            .AddOverload(
                 "value DECIMAL -> DECIMAL",
                 arguments => Decimals.Compare(arguments[0]!, 0m) < 0 ? Decimals.Negate(arguments[0]!) : arguments[0]);
         DefineRoundingToInteger(
@@ -45,9 +45,9 @@ internal static class NumberFunctions
         DefineRoundingToInteger(
             catalog, "FLOOR", "The largest whole number that is not above a number.", Math.Floor, Rounding.Floor);
         catalog.Define("SIGN", "1 for a positive number, -1 for a negative one, 0 for zero.")
-            .Form("value INTEGER -> INTEGER", arguments => Math.Sign((int)arguments[0]!))
-            .Form("value BIGINT -> INTEGER", arguments => Math.Sign((long)arguments[0]!))
-            .Form(
+            .AddOverload("value INTEGER -> INTEGER", arguments => Math.Sign((int)arguments[0]!))
+            .AddOverload("value BIGINT -> INTEGER", arguments => Math.Sign((long)arguments[0]!))
+            .AddOverload(
                 "value DOUBLE -> INTEGER",
                 arguments => arguments[0] is double.NaN ? 0 : Math.Sign((double)arguments[0]!));
         DefineRoundingToPlaces(
@@ -61,28 +61,28 @@ internal static class NumberFunctions
             "Cuts off all but a number of decimal places, 0 unless given; a negative number cuts before the point.",
             Rounding.TowardZero);
         catalog.Define("POWER", "A number raised to a power.")
-            .Form(
+            .AddOverload(
                 "base DOUBLE, exponent DOUBLE -> DOUBLE",
                 arguments => Math.Pow((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("ATAN2", "The angle of the point (x, y), in radians.")
-            .Form(
+            .AddOverload(
                 "y DOUBLE, x DOUBLE -> DOUBLE", arguments => Math.Atan2((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("LOG", "The natural logarithm, or that to a base.")
-            .Form("value DOUBLE -> DOUBLE", arguments => Math.Log((double)arguments[0]!))
-            .Form(
+            .AddOverload("value DOUBLE -> DOUBLE", arguments => Math.Log((double)arguments[0]!))
+            .AddOverload(
                 "base DOUBLE, value DOUBLE -> DOUBLE",
                 arguments => ComputeLogarithm((double)arguments[0]!, (double)arguments[1]!));
-        catalog.Define("PI", "The number pi.").Form(" -> DOUBLE", _ => Math.PI);
+        catalog.Define("PI", "The number pi.").AddOverload(" -> DOUBLE", _ => Math.PI);
         catalog.Define("RANDOM", "A random number of at least 0 and below 1.")
-            .Form(" -> DOUBLE", _ => Random.Shared.NextDouble());
+            .AddOverload(" -> DOUBLE", _ => Random.Shared.NextDouble());
         catalog.Define("GREATEST", "The largest of several values of one type; nulls are ignored.")
-            .Form(
+            .AddOverload(
                 "first ORDERED, values ORDERED... -> ORDERED",
                 arguments => FindExtreme(arguments, sign: 1),
                 takesNull: true,
                 resultOf: types => CheckUnambiguousTypes("GREATEST", types));
         catalog.Define("LEAST", "The smallest of several values of one type; nulls are ignored.")
-            .Form(
+            .AddOverload(
                 "first ORDERED, values ORDERED... -> ORDERED",
                 arguments => FindExtreme(arguments, sign: -1),
                 takesNull: true,
@@ -91,27 +91,27 @@ internal static class NumberFunctions
             "GENERATE_SERIES",
             "An array of the whole numbers from one to another, both included, with a step between them, 1 or -1 unless given.",
             category: "ARRAY")
-            .Form(
+            .AddOverload(
                 "from INTEGER, to INTEGER -> ARRAY<INTEGER>",
                 arguments => GenerateSeries((int)arguments[0]!, (int)arguments[1]!, null, number => (int)number))
-            .Form(
+            .AddOverload(
                 "from BIGINT, to BIGINT -> ARRAY<BIGINT>",
                 arguments => GenerateSeries((long)arguments[0]!, (long)arguments[1]!, null, number => number))
-            .Form(
+            .AddOverload(
                 "from INTEGER, to INTEGER, step INTEGER -> ARRAY<INTEGER>",
                 arguments =>
                     GenerateSeries((int)arguments[0]!, (int)arguments[1]!, (int)arguments[2]!, number => (int)number))
-            .Form(
+            .AddOverload(
                 "from BIGINT, to BIGINT, step INTEGER -> ARRAY<BIGINT>",
                 arguments =>
                     GenerateSeries((long)arguments[0]!, (long)arguments[1]!, (int)arguments[2]!, number => number));
         catalog.Define(
             "GEO_DISTANCE",
             "The distance of two points on earth, given as latitude and longitude in degrees, in kilometers (KM) or miles (MI).")
-            .Form(
+            .AddOverload(
                 "lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE -> DOUBLE",
                 arguments => ComputeGeoDistance(arguments, "KM"))
-            .Form(
+            .AddOverload(
                 "lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE, unit STRING -> DOUBLE",
                 arguments => ComputeGeoDistance(arguments, (string?)arguments[4] ?? "KM"),
                 takesNull: true);
@@ -145,26 +145,26 @@ internal static class NumberFunctions
         Func<double, double> roundDouble,
         Rounding rounding) =>
         catalog.Define(name, description)
-            .Form("value INTEGER -> INTEGER", arguments => arguments[0])
-            .Form("value BIGINT -> BIGINT", arguments => arguments[0])
-            .Form("value DOUBLE -> DOUBLE", arguments => roundDouble((double)arguments[0]!))
-            .FormOfResult(
+            .AddOverload("value INTEGER -> INTEGER", arguments => arguments[0])
+            .AddOverload("value BIGINT -> BIGINT", arguments => arguments[0])
+            .AddOverload("value DOUBLE -> DOUBLE", arguments => roundDouble((double)arguments[0]!))
+            .AddOverloadWithResultType(
                 "value DECIMAL -> DECIMAL", (arguments, type) => RoundDecimal(arguments[0]!, 0, rounding, type));
 
     private static void DefineRoundingToPlaces(
         FunctionCatalog catalog, string name, string description, Rounding rounding) =>
         catalog.Define(name, description)
-            .Form("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
-            .Form("value BIGINT -> BIGINT", arguments => arguments[0])
-            .Form("value DOUBLE -> BIGINT", arguments => RoundToBigint(arguments[0]!, rounding))
-            .Form(
+            .AddOverload("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
+            .AddOverload("value BIGINT -> BIGINT", arguments => arguments[0])
+            .AddOverload("value DOUBLE -> BIGINT", arguments => RoundToBigint(arguments[0]!, rounding))
+            .AddOverload(
                 "value DOUBLE, places INTEGER -> DOUBLE",
                 arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, rounding))
-            .FormOfResult(
+            .AddOverloadWithResultType(
                 "value DECIMAL -> DECIMAL",
                 (arguments, type) => RoundDecimal(arguments[0]!, 0, rounding, type),
                 resultOf: types => GetIntegerPartType(types[0]))
-            .FormOfResult(
+            .AddOverloadWithResultType(
                 "value DECIMAL, places INTEGER -> DECIMAL",
                 (arguments, type) => RoundDecimal(arguments[0]!, (int)arguments[1]!, rounding, type));
 

@@ -14,26 +14,26 @@ internal static class PatternFunctions
     {
         catalog.Define(
             "REGEXP_REPLACE", "Replaces all that matches a regular expression. $1 stands for the first group.")
-            .Form(
+            .AddOverload(
                 "text STRING, pattern STRING, new STRING -> STRING",
                 arguments => ReplaceMatches(
-                    ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1]), (string)arguments[2]!));
+                    ReserveSearchMemory(arguments[0], arguments[1]), GetPattern(arguments[1]), (string)arguments[2]!));
         catalog.Define(
             "REGEXP_EXTRACT", "The first part of a text that matches a regular expression, or a group of it.")
-            .Form("pattern STRING, text STRING -> STRING", arguments => ExtractMatches(arguments, 0).FirstOrDefault())
-            .Form(
+            .AddOverload("pattern STRING, text STRING -> STRING", arguments => ExtractMatches(arguments, 0).FirstOrDefault())
+            .AddOverload(
                 "pattern STRING, text STRING, group INTEGER -> STRING",
                 arguments =>
                     HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).FirstOrDefault() : null);
         catalog.Define("REGEXP_EXTRACT_ALL", "All parts of a text that match a regular expression, or a group of each.")
-            .Form("pattern STRING, text STRING -> ARRAY<STRING>", arguments => ExtractMatches(arguments, 0).ToList())
-            .Form(
+            .AddOverload("pattern STRING, text STRING -> ARRAY<STRING>", arguments => ExtractMatches(arguments, 0).ToList())
+            .AddOverload(
                 "pattern STRING, text STRING, group INTEGER -> ARRAY<STRING>",
                 arguments => HasGroup(arguments) ? ExtractMatches(arguments, (int)arguments[2]!).ToList() : null);
         catalog.Define("REGEXP_SPLIT_TO_ARRAY", "Splits a text wherever a regular expression matches.")
-            .Form(
+            .AddOverload(
                 "text STRING, pattern STRING -> ARRAY<STRING>",
-                arguments => SplitAtMatches(ReserveForSearch(arguments[0], arguments[1]), GetPattern(arguments[1])));
+                arguments => SplitAtMatches(ReserveSearchMemory(arguments[0], arguments[1]), GetPattern(arguments[1])));
     }
 
     private static RegularExpression CompilePattern(string pattern)
@@ -49,7 +49,7 @@ internal static class PatternFunctions
 
     private static RegularExpression GetPattern(object? pattern) => CompiledPatterns.Get((string)pattern!);
 
-    private static string ReserveForSearch(object? text, object? pattern) =>
+    private static string ReserveSearchMemory(object? text, object? pattern) =>
         Allocations.ReserveRegexStack((string)text!, (string)pattern!);
 
     private static string ReplaceMatches(string text, RegularExpression pattern, string replacement)
@@ -82,7 +82,7 @@ internal static class PatternFunctions
     private static IEnumerable<object?> ExtractMatches(object?[] arguments, int group)
     {
         var pattern = GetPattern(arguments[0]);
-        var text = ReserveForSearch(arguments[1], arguments[0]);
+        var text = ReserveSearchMemory(arguments[1], arguments[0]);
         var matches = Allocations.ReserveMatches(pattern.Matches(text));
         return matches.Select(match => match.Groups[group] is { Success: true } found ? (object?)found.Value : null);
     }

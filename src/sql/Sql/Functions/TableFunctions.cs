@@ -10,10 +10,10 @@ internal static class TableFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("EXPLODE", "A row for each item of an array.", FunctionKind.Table)
-            .Form("items ARRAY<T> -> ARRAY<T>", arguments => arguments[0]);
+            .AddOverload("items ARRAY<T> -> ARRAY<T>", arguments => arguments[0]);
         catalog.Define(
             "CUBE_EXPLODE", "A row for each way to replace some of the items of an array by null.", FunctionKind.Table)
-            .Form(
+            .AddOverload(
                 "columns ARRAY<T> -> ARRAY<ARRAY<T>>",
                 arguments => BuildCube(CollectionFunctions.AsList(arguments[0])));
     }

@@ -18,49 +18,49 @@ internal static class TextFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("UCASE", "The text in upper case.")
-            .Form("text STRING -> STRING", arguments => LetterCase.ToUpper(AsText(arguments[0])));
+            .AddOverload("text STRING -> STRING", arguments => LetterCase.ToUpper(AsText(arguments[0])));
         catalog.Define("LCASE", "The text in lower case.")
-            .Form("text STRING -> STRING", arguments => LetterCase.ToLower(AsText(arguments[0])));
+            .AddOverload("text STRING -> STRING", arguments => LetterCase.ToLower(AsText(arguments[0])));
         catalog.Define("TRIM", "The text without spaces at its ends.")
-            .Form("text STRING -> STRING", arguments => Trim(AsText(arguments[0])));
+            .AddOverload("text STRING -> STRING", arguments => Trim(AsText(arguments[0])));
         catalog.Define("LEN", "The number of characters of a text, or of bytes.")
-            .Form("text STRING -> INTEGER", arguments => AsText(arguments[0]).Length)
-            .Form("bytes BYTES -> INTEGER", arguments => ((byte[])arguments[0]!).Length);
+            .AddOverload("text STRING -> INTEGER", arguments => AsText(arguments[0]).Length)
+            .AddOverload("bytes BYTES -> INTEGER", arguments => ((byte[])arguments[0]!).Length);
         catalog.Define(
             "INITCAP", "The text with the first letter of each word in upper case and all others in lower case.")
-            .Form("text STRING -> STRING", arguments => CapitalizeWords(AsText(arguments[0])));
+            .AddOverload("text STRING -> STRING", arguments => CapitalizeWords(AsText(arguments[0])));
         catalog.Define("CONCAT", "Joins texts or bytes; nulls are left out.")
-            .Form("texts STRING... -> STRING", arguments => string.Concat(arguments), takesNull: true)
-            .Form(
+            .AddOverload("texts STRING... -> STRING", arguments => string.Concat(arguments), takesNull: true)
+            .AddOverload(
                 "bytes BYTES... -> BYTES",
                 arguments => arguments.OfType<byte[]>().SelectMany(bytes => bytes).ToArray(),
                 takesNull: true);
         catalog.Define("CONCAT_WS", "Joins texts or bytes with a separator between them; nulls are left out.")
-            .Form(
+            .AddOverload(
                 "separator STRING, first STRING, texts STRING... -> STRING",
                 ConcatTextsWithSeparator,
                 takesNull: true)
-            .Form(
+            .AddOverload(
                 "separator BYTES, first BYTES, bytes BYTES... -> BYTES",
                 ConcatBytesWithSeparator,
                 takesNull: true);
         catalog.Define("REPLACE", "Replaces one text by another wherever it occurs.")
-            .Form(
+            .AddOverload(
                 "text STRING, old STRING, new STRING -> STRING",
                 arguments => ReplaceAll(AsText(arguments[0]), AsText(arguments[1]), AsText(arguments[2])));
         catalog.Define(
             "SUBSTRING",
             "The part of a text or of bytes from a position on, counted from 1, or from the end where it is negative, with a length if given.")
-            .Form(
+            .AddOverload(
                 "text STRING, position INTEGER -> STRING",
                 arguments => SliceText(AsText(arguments[0]), (int)arguments[1]!, int.MaxValue))
-            .Form(
+            .AddOverload(
                 "text STRING, position INTEGER, length INTEGER -> STRING",
                 arguments => SliceText(AsText(arguments[0]), (int)arguments[1]!, (int)arguments[2]!))
-            .Form(
+            .AddOverload(
                 "bytes BYTES, position INTEGER -> BYTES",
                 arguments => SliceBytes((byte[])arguments[0]!, (int)arguments[1]!, int.MaxValue))
-            .Form(
+            .AddOverload(
                 "bytes BYTES, position INTEGER, length INTEGER -> BYTES",
                 arguments => SliceBytes((byte[])arguments[0]!, (int)arguments[1]!, (int)arguments[2]!));
         DefinePadding(
@@ -74,56 +74,56 @@ internal static class TextFunctions
             "INSTR",
             "The position of a text in another, counted from 1, or 0. The search starts at a position, from the end where that is negative, "
                 + "and finds the given occurrence.")
-            .Form(
+            .AddOverload(
                 "text STRING, part STRING -> INTEGER",
                 arguments => FindOccurrence(arguments, position: 1, occurrence: 1),
                 takesNull: true)
-            .Form(
+            .AddOverload(
                 "text STRING, part STRING, position INTEGER -> INTEGER",
                 arguments => FindOccurrence(arguments, (int?)arguments[2], occurrence: 1),
                 takesNull: true)
-            .Form(
+            .AddOverload(
                 "text STRING, part STRING, position INTEGER, occurrence INTEGER -> INTEGER",
                 arguments => FindOccurrence(arguments, (int?)arguments[2], (int?)arguments[3]),
                 takesNull: true);
         catalog.Define("CHR", "The character of a number in Unicode, or of an escape such as \\u0041.")
-            .Form("code INTEGER -> STRING", arguments => FromCodePoint((int)arguments[0]!))
-            .Form("escape STRING -> STRING", arguments => Unescape(AsText(arguments[0])));
+            .AddOverload("code INTEGER -> STRING", arguments => FromCodePoint((int)arguments[0]!))
+            .AddOverload("escape STRING -> STRING", arguments => Unescape(AsText(arguments[0])));
         catalog.Define("MD5", "The MD5 hash of a text, in hexadecimal digits.")
-            .Form(
+            .AddOverload(
                 "text STRING -> STRING",
                 arguments => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(AsText(arguments[0])))));
         catalog.Define("UUID", "A new random UUID, or that of 16 bytes.")
-            .Form(" -> STRING", _ => Guid.NewGuid().ToString())
-            .Form(
+            .AddOverload(" -> STRING", _ => Guid.NewGuid().ToString())
+            .AddOverload(
                 "bytes BYTES -> STRING",
                 arguments =>
                     arguments[0] is byte[] { Length: 16 } bytes ? new Guid(bytes, bigEndian: true).ToString() : null);
         catalog.Define("SPLIT", "Splits a text or bytes at a delimiter; an empty one splits at each character.")
-            .Form(
+            .AddOverload(
                 "text STRING, delimiter STRING -> ARRAY<STRING>",
                 arguments => SplitText(AsText(arguments[0]), AsText(arguments[1])))
-            .Form(
+            .AddOverload(
                 "bytes BYTES, delimiter BYTES -> ARRAY<BYTES>",
                 arguments => BytesFunctions.Split((byte[])arguments[0]!, (byte[])arguments[1]!));
         catalog.Define("SPLIT_TO_MAP", "Splits a text into entries, and each entry into a key and a value.")
-            .Form(
+            .AddOverload(
                 "text STRING, entries STRING, pairs STRING -> MAP<STRING, STRING>",
                 arguments => SplitToMap(AsText(arguments[0]), AsText(arguments[1]), AsText(arguments[2])));
         catalog.Define("ELT", "The text at a position of the list, counted from 1; null outside of it.")
-            .Form("position INTEGER, texts STRING... -> STRING", GetTextAtPosition, takesNull: true);
+            .AddOverload("position INTEGER, texts STRING... -> STRING", GetTextAtPosition, takesNull: true);
         catalog.Define("FIELD", "The position of a text in the list behind it, counted from 1, or 0.")
-            .Form(
+            .AddOverload(
                 "text STRING, texts STRING... -> INTEGER", arguments => FindPositionInList(arguments), takesNull: true);
         catalog.Define("COALESCE", "The first value that is not null.", category: "CONDITIONAL")
-            .Form(
+            .AddOverload(
                 "first T, values T... -> T",
                 arguments => arguments.FirstOrDefault(argument => argument is not null),
                 takesNull: true);
         catalog.Define("IFNULL", "The first value, or the second where the first is null.", category: "CONDITIONAL")
-            .Form("value T, otherwise T -> T", arguments => arguments[0] ?? arguments[1], takesNull: true);
+            .AddOverload("value T, otherwise T -> T", arguments => arguments[0] ?? arguments[1], takesNull: true);
         catalog.Define("NULLIF", "Null where both values are the same, and else the first.", category: "CONDITIONAL")
-            .Form(
+            .AddOverload(
                 "value T, other T -> T",
                 arguments => Values.AreEqual(arguments[0], arguments[1]) ? null : arguments[0],
                 takesNull: true);
@@ -157,10 +157,10 @@ internal static class TextFunctions
 
     private static void DefinePadding(FunctionCatalog catalog, string name, string description, bool isLeft) =>
         catalog.Define(name, description)
-            .Form(
+            .AddOverload(
                 "text STRING, length INTEGER, padding STRING -> STRING",
                 arguments => PadText(AsText(arguments[0]), (int)arguments[1]!, AsText(arguments[2]), isLeft))
-            .Form(
+            .AddOverload(
                 "bytes BYTES, length INTEGER, padding BYTES -> BYTES",
                 arguments => Pad((byte[])arguments[0]!, (int)arguments[1]!, (byte[])arguments[2]!, isLeft));
 

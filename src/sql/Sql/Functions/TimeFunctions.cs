@@ -18,11 +18,11 @@ internal static class TimeFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("FORMAT_DATE", "A DATE as a text." + PatternNote)
-            .Form("date DATE, pattern STRING -> STRING", arguments => FormatDate(arguments));
+            .AddOverload("date DATE, pattern STRING -> STRING", arguments => FormatDate(arguments));
         catalog.Define("DATETOSTRING", "The days since 1970-01-01 as a text." + PatternNote + LegacyNote)
-            .Form("days INTEGER, pattern STRING -> STRING", arguments => FormatDate(arguments));
+            .AddOverload("days INTEGER, pattern STRING -> STRING", arguments => FormatDate(arguments));
         catalog.Define("FORMAT_TIME", "A TIME as a text." + PatternNote)
-            .Form(
+            .AddOverload(
                 "time TIME, pattern STRING -> STRING",
                 arguments => GetPattern(arguments[1]).Format((int)arguments[0]!, TimeZoneInfo.Utc, TimeFields.Time));
         DefineTimestampFormatter(
@@ -33,14 +33,14 @@ internal static class TimeFunctions
             "The milliseconds since 1970-01-01 as a text." + PatternNote + TimeZoneNote + LegacyNote,
             "ms BIGINT");
         catalog.Define("PARSE_DATE", "The DATE that a text holds." + PatternNote)
-            .Form("text STRING, pattern STRING -> DATE", arguments => ParseDate(arguments));
+            .AddOverload("text STRING, pattern STRING -> DATE", arguments => ParseDate(arguments));
         catalog.Define(
             "STRINGTODATE", "The date that a text holds, as days since 1970-01-01." + PatternNote + LegacyNote)
-            .Form(
+            .AddOverload(
                 "text STRING, pattern STRING -> INTEGER",
                 arguments => GetPattern(arguments[1]).ReadDate((string)arguments[0]!));
         catalog.Define("PARSE_TIME", "The TIME that a text holds." + PatternNote)
-            .Form(
+            .AddOverload(
                 "text STRING, pattern STRING -> TIME",
                 arguments => GetPattern(arguments[1]).ReadTime((string)arguments[0]!));
         DefineTimestampParser(
@@ -51,38 +51,38 @@ internal static class TimeFunctions
             "The time that a text holds, as milliseconds since 1970-01-01." + PatternNote + TimeZoneNote + LegacyNote,
             "BIGINT");
         catalog.Define("CONVERT_TZ", "A TIMESTAMP that shows the time of one time zone, as that of another.")
-            .Form(
+            .AddOverload(
                 "time TIMESTAMP, from STRING, to STRING -> TIMESTAMP",
                 arguments => (long)arguments[0]! + GetUtcOffsetMs(arguments[2], arguments[0])
                     - GetUtcOffsetMs(arguments[1], arguments[0]));
         DefineArithmetic(catalog, "ADD", "Adds a duration to", sign: 1);
         DefineArithmetic(catalog, "SUB", "Takes a duration from", sign: -1);
         catalog.Define("FROM_DAYS", "The DATE so many days after 1970-01-01.")
-            .Form("days INTEGER -> DATE", arguments => arguments[0]);
+            .AddOverload("days INTEGER -> DATE", arguments => arguments[0]);
         catalog.Define("FROM_UNIXTIME", "The TIMESTAMP so many milliseconds after 1970-01-01.")
-            .Form("ms BIGINT -> TIMESTAMP", arguments => arguments[0]);
+            .AddOverload("ms BIGINT -> TIMESTAMP", arguments => arguments[0]);
         catalog.Define("UNIX_DATE", "The days since 1970-01-01, of today or of a DATE.")
-            .Form(" -> INTEGER", _ => Values.MsToDays(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
-            .Form("date DATE -> INTEGER", arguments => arguments[0]);
+            .AddOverload(" -> INTEGER", _ => Values.MsToDays(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()))
+            .AddOverload("date DATE -> INTEGER", arguments => arguments[0]);
         catalog.Define("UNIX_TIMESTAMP", "The milliseconds since 1970-01-01, of now or of a TIMESTAMP.")
-            .Form(" -> BIGINT", _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
-            .Form("time TIMESTAMP -> BIGINT", arguments => arguments[0]);
+            .AddOverload(" -> BIGINT", _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+            .AddOverload("time TIMESTAMP -> BIGINT", arguments => arguments[0]);
     }
 
     private static void DefineArithmetic(FunctionCatalog catalog, string suffix, string verb, int sign)
     {
         catalog.Define("TIMESTAMP" + suffix, $"{verb} a TIMESTAMP." + UnitsNote)
-            .Form(
+            .AddOverload(
                 "unit STRING, count INTEGER, time TIMESTAMP -> TIMESTAMP",
                 arguments => checked((long)arguments[2]! + (sign * GetDurationMs(arguments))));
         // Any remainder of less than a day is dropped.
         catalog.Define("DATE" + suffix, $"{verb} a DATE." + UnitsNote)
-            .Form(
+            .AddOverload(
                 "unit STRING, count INTEGER, date DATE -> DATE",
                 arguments => checked((int)((Values.DaysToMs((int)arguments[2]!) + (sign * GetDurationMs(arguments)))
                     / MsPerDay)));
         catalog.Define("TIME" + suffix, $"{verb} a TIME, around midnight if need be." + UnitsNote)
-            .Form(
+            .AddOverload(
                 "unit STRING, count INTEGER, time TIME -> TIME",
                 arguments => Values.TimeOfDay((int)arguments[2]! + (sign * GetDurationMs(arguments))));
     }
@@ -105,20 +105,20 @@ internal static class TimeFunctions
 
     private static void DefineTimestampFormatter(
         FunctionCatalog catalog, string name, string description, string parameter) => catalog.Define(name, description)
-        .Form(
+        .AddOverload(
             $"{parameter}, pattern STRING -> STRING",
             arguments => GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZones.Gmt))
-        .Form(
+        .AddOverload(
             $"{parameter}, pattern STRING, zone STRING -> STRING",
             arguments =>
                 GetPattern(arguments[1]).Format((long)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));
 
     private static void DefineTimestampParser(FunctionCatalog catalog, string name, string description, string type) =>
         catalog.Define(name, description)
-            .Form(
+            .AddOverload(
                 $"text STRING, pattern STRING -> {type}",
                 arguments => GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneInfo.Utc))
-            .Form(
+            .AddOverload(
                 $"text STRING, pattern STRING, zone STRING -> {type}",
                 arguments =>
                     GetPattern(arguments[1]).Read((string)arguments[0]!, TimeZoneCache.Get((string)arguments[2]!)));

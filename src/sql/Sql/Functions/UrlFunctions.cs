@@ -10,9 +10,9 @@ internal static partial class UrlFunctions
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("URL_ENCODE_PARAM", "A text as it can stand in the parameters of a URL.")
-            .Form("text STRING -> STRING", arguments => PercentEncode((string)arguments[0]!));
+            .AddOverload("text STRING -> STRING", arguments => PercentEncode((string)arguments[0]!));
         catalog.Define("URL_DECODE_PARAM", "The text that a parameter of a URL stands for.")
-            .Form("text STRING -> STRING", arguments => PercentDecode(((string)arguments[0]!).Replace('+', ' ')));
+            .AddOverload("text STRING -> STRING", arguments => PercentDecode(((string)arguments[0]!).Replace('+', ' ')));
         DefineExtractor(catalog, "URL_EXTRACT_PROTOCOL", "The protocol of a URL, such as https.", ExtractScheme);
         DefineExtractor(catalog, "URL_EXTRACT_HOST", "The host of a URL.", ExtractHost);
         DefineExtractor(
@@ -25,17 +25,17 @@ internal static partial class UrlFunctions
             "The fragment of a URL, behind #, with what is escaped in it decoded.",
             ExtractFragment);
         catalog.Define("URL_EXTRACT_PORT", "The port that a URL names; null where it names none.")
-            .Form("url STRING -> INTEGER", arguments => ExtractPort(ParseUrl(arguments[0])));
+            .AddOverload("url STRING -> INTEGER", arguments => ExtractPort(ParseUrl(arguments[0])));
         catalog.Define(
             "URL_EXTRACT_PARAMETER", "The value of a parameter in the query of a URL; an empty text where it has none.")
-            .Form(
+            .AddOverload(
                 "url STRING, parameter STRING -> STRING",
                 arguments => FindParameter(ExtractQuery(ParseUrl(arguments[0])), (string)arguments[1]!));
     }
 
     private static void DefineExtractor(
         FunctionCatalog catalog, string name, string description, Func<Match, string?> extract) =>
-        catalog.Define(name, description).Form("url STRING -> STRING", arguments => extract(ParseUrl(arguments[0])));
+        catalog.Define(name, description).AddOverload("url STRING -> STRING", arguments => extract(ParseUrl(arguments[0])));
 
     /// <exception cref="FormatException">The string is not a valid URL.</exception>
     private static Match ParseUrl(object? text)

@@ -23,7 +23,7 @@ internal static class Sizes
 
     /// <summary>
     /// Lists of up to this many values skip the size check, because even at their maximum length they total only about
-    /// <see cref="MaxComputed"/>.
+    /// <see cref="MaxComputedBytes"/>.
     /// </summary>
     public const int FewValues = 8;
 
@@ -31,20 +31,20 @@ internal static class Sizes
     /// The size limit for values that are computed together: a row, an array, a call's arguments, or a statement's
     /// constants.
     /// </summary>
-    private const long MaxComputed = 256 << 20;
+    private const long MaxComputedBytes = 256 << 20;
 
     private const int ObjectHeader = 24;
     private const int Reference = 8;
 
     /// <summary>Adds a value's size to the running total in <paramref name="bytes"/>, and returns the value.</summary>
-    /// <exception cref="SqlException">The total exceeds <see cref="MaxComputed"/>.</exception>
+    /// <exception cref="SqlException">The total exceeds <see cref="MaxComputedBytes"/>.</exception>
     public static object? CountAgainstLimit(object? value, ref long bytes)
     {
         bytes += Of(value);
-        if (bytes > MaxComputed)
+        if (bytes > MaxComputedBytes)
         {
             throw SqlError.Of(
-                SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
+                SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputedBytes >> 20} MiB");
         }
 
         return value;

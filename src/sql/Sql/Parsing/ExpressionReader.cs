@@ -436,7 +436,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             return new ColumnReference(name, ReadName("the name of a column"));
         }
 
-        return new ColumnReference(null, name) { IsInDoubleQuotes = Text[Before.Start] == '"' };
+        return new ColumnReference(null, name) { IsInDoubleQuotes = Text[PreviousToken.Start] == '"' };
     }
 
     /// <summary>Turns COUNT() into COUNT(*), and a time unit that was read as a column into a string.</summary>

@@ -185,7 +185,7 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
             Expect(")");
             if (Current.Is(","))
             {
-                throw CreateErrorAtCurrentToken(UnsupportedSql.SeveralRows);
+                throw CreateErrorAtCurrentToken(UnsupportedSql.MultiRowValuesMessage);
             }
 
             return new InsertValues(name, columns, values);

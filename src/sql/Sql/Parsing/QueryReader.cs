@@ -30,7 +30,7 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         var items = ReadSeparated(ReadSelectItem);
         if (Current.Is(";") || Current.Kind == TokenKind.End)
         {
-            throw CreateErrorAtCurrentToken(UnsupportedSql.WithoutFrom);
+            throw CreateErrorAtCurrentToken(UnsupportedSql.SelectWithoutFromMessage);
         }
 
         Expect("FROM");

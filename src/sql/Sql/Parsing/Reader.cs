@@ -24,7 +24,7 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
     /// names that construct instead of <paramref name="problem"/>.
     /// </summary>
     protected override SqlException Wrong(string problem) =>
-        CreateErrorAtCurrentToken(UnsupportedSql.ExplainFailureAt(Tokens, At) ?? $"{problem}.");
+        CreateErrorAtCurrentToken(UnsupportedSql.ExplainFailureAt(Tokens, TokenIndex) ?? $"{problem}.");
 
     protected SqlException CreateErrorAtCurrentToken(string message, string? state = null)
     {
@@ -43,7 +43,7 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
             return Take().Text;
         }
 
-        if (Current.Kind == TokenKind.Word && UnsupportedSql.ExplainFailureAt(Tokens, At) is null)
+        if (Current.Kind == TokenKind.Word && UnsupportedSql.ExplainFailureAt(Tokens, TokenIndex) is null)
         {
             throw CreateErrorAtCurrentToken(
                 $"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName);

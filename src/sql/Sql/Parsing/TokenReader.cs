@@ -9,29 +9,29 @@ internal abstract class TokenReader(string text, List<Token> tokens)
     private int _depth;
 
     /// <summary>The index of the current token.</summary>
-    protected int At { get; set; }
+    protected int TokenIndex { get; set; }
 
     protected string Text => text;
 
     protected List<Token> Tokens => tokens;
 
-    protected Token Current => tokens[At];
+    protected Token Current => tokens[TokenIndex];
 
-    protected Token Before => tokens[Math.Max(0, At - 1)];
+    protected Token PreviousToken => tokens[Math.Max(0, TokenIndex - 1)];
 
-    protected Token Peek(int ahead = 1) => tokens[Math.Min(At + ahead, tokens.Count - 1)];
+    protected Token Peek(int ahead = 1) => tokens[Math.Min(TokenIndex + ahead, tokens.Count - 1)];
 
     protected string GetTextFrom(int start)
     {
-        StatementBudget.Step(2L * (Before.End - start));
-        return text[start..Before.End];
+        StatementBudget.Step(2L * (PreviousToken.End - start));
+        return text[start..PreviousToken.End];
     }
 
     protected Token Take()
     {
         StatementBudget.Step();
         var token = Current;
-        At = Math.Min(At + 1, tokens.Count - 1);
+        TokenIndex = Math.Min(TokenIndex + 1, tokens.Count - 1);
         return token;
     }
 
@@ -46,7 +46,7 @@ internal abstract class TokenReader(string text, List<Token> tokens)
             }
         }
 
-        At += words.Length;
+        TokenIndex += words.Length;
         return true;
     }
 

@@ -73,7 +73,7 @@ internal static class UnsupportedSql
     ];
 
     /// <summary>Advice by function name, including functions without parentheses such as CURRENT_DATE.</summary>
-    private static readonly Dictionary<string, string> Functions = IndexAdviceByName(
+    private static readonly Dictionary<string, string> AdviceByFunction = IndexAdviceByName(
         ("LOWER", "", "LCASE(customer)"),
         ("UPPER", "", "UCASE(customer)"),
         ("LENGTH CHAR_LENGTH CHARACTER_LENGTH", "", "LEN(customer)"),
@@ -117,7 +117,7 @@ internal static class UnsupportedSql
             "ARRAY_SORT(COLLECT_LIST(amount))[CAST((COUNT(amount) + 1) / 2 AS INT)]"),
         ("ROLLUP CUBE", "Ask for each grouping.", SubtotalsExample));
 
-    private static readonly Dictionary<string, string> Types = IndexAdviceByName(
+    private static readonly Dictionary<string, string> AdviceByType = IndexAdviceByName(
         ("TEXT CHAR NVARCHAR VARCHAR2 UUID JSON JSONB", "", "CAST(amount AS STRING)"),
         ("FLOAT REAL FLOAT8 FLOAT64", "", "CAST(amount AS DOUBLE)"),
         ("DECIMAL NUMERIC NUMBER", "A DECIMAL names its digits: in all, and behind the point.",
@@ -127,10 +127,10 @@ internal static class UnsupportedSql
         ("BOOL", "", "CAST('true' AS BOOLEAN)"),
         ("DATETIME TIMESTAMPTZ", "", "CAST('2024-05-01T12:00:00' AS TIMESTAMP)"));
 
-    public static string WithoutFrom =>
+    public static string SelectWithoutFromMessage =>
         $"SELECT without FROM is not supported.{FormatAdvice("Read one row.", $"SELECT {NowExample} FROM orders LIMIT 1")}";
 
-    public static string SeveralRows =>
+    public static string MultiRowValuesMessage =>
         $"VALUES with several rows is not supported.{FormatAdvice("Insert each row by itself.", InsertExample)}";
 
     public static SqlException CreateOrderWithoutLimitError() =>
@@ -161,14 +161,14 @@ internal static class UnsupportedSql
     }
 
     /// <returns>Sentences to append to a rejection; null if the name is not known from other databases.</returns>
-    public static string? ForFunction(string name) => Functions.GetValueOrDefault(name);
+    public static string? ForFunction(string name) => AdviceByFunction.GetValueOrDefault(name);
 
     /// <inheritdoc cref="ForFunction"/>
     public static string? ForColumn(string name) =>
-        name is "CURRENT_TIMESTAMP" or "CURRENT_DATE" or "SYSDATE" ? Functions[name] : null;
+        name is "CURRENT_TIMESTAMP" or "CURRENT_DATE" or "SYSDATE" ? AdviceByFunction[name] : null;
 
     /// <inheritdoc cref="ForFunction"/>
-    public static string? ForType(string name) => Types.GetValueOrDefault(name);
+    public static string? ForType(string name) => AdviceByType.GetValueOrDefault(name);
 
     /// <summary>Advice for a clause of pull queries that is used in a push query or a persistent query.</summary>
     public static string ForEndlessQuery(string clause) => clause switch

@@ -212,7 +212,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
         var limitGroup = emit.Groups["limit"];
         int? limit = limitGroup.Success ? int.Parse(limitGroup.ValueSpan, CultureInfo.InvariantCulture) : null;
-        var placeholder = QueryPlanner.Everything with { Emits = "CHANGES", Limit = limit };
+        var placeholder = QueryPlanner.SelectStar with { Emits = "CHANGES", Limit = limit };
         return new Select(placeholder) { View = view, Text = statementText };
     }
 

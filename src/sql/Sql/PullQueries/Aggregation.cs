@@ -98,7 +98,7 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
 
         object? AggregateBufferedRows(IReadOnlyCollection<object?[]> rows)
         {
-            using var reservation = run.Hold();
+            using var reservation = run.OpenReservation();
             var state = Begin();
             var orderedRows = sorts.Count > 0 ? rows.Order(order) : rows.AsEnumerable();
             foreach (var row in orderedRows)

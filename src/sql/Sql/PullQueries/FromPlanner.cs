@@ -198,7 +198,7 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, 
     /// <summary>Plans a parenthesized join that has an alias as a subquery.</summary>
     private FromNode PlanAliasedJoin(SourceReference reference, JoinedSources joined)
     {
-        var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
+        var select = QueryPlanner.SelectStar with { From = joined.From, Joins = joined.Joins };
         var branch = new QueryBranch(SetOperator.UnionAll, select, Nested: null);
         var query = new QueryExpression(With: [], [branch], OrderBy: [], Limit: null, Offset: null);
         return PlanItem(reference with { Joined = null, Query = query }, new Scope([]));

@@ -185,7 +185,7 @@ internal sealed partial class HashAggregation
 
     private async IAsyncEnumerable<object?[]> ReadGroupsAsync()
     {
-        using var reservation = _run.Hold();
+        using var reservation = _run.OpenReservation();
         Groups groups;
         if (Array.TrueForAll(_calls, call => call.Merges))
         {
@@ -305,7 +305,7 @@ internal sealed partial class HashAggregation
     /// </summary>
     private async IAsyncEnumerable<object?[]> ReadSessionsAsync()
     {
-        using var reservation = _run.Hold();
+        using var reservation = _run.OpenReservation();
         var timeOf = _input.CreateTimeExtractor("WINDOW");
         var arguments = CreateArgumentBuffers();
         var rows = await Parts.LoadAllRowsAsync(_input, reservation, _run);

@@ -23,7 +23,7 @@ internal sealed partial class HashJoin
     private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(
         bool keepsPartitions, CancellationToken cancellation)
     {
-        var isLeftBuildSide = await ShouldHoldLeftAsync();
+        var isLeftBuildSide = await IsLeftBuildSideAsync();
         var buildSide = isLeftBuildSide ? _left : _right;
         var probeSide = isLeftBuildSide ? _right : _left;
         if (probeSide.Batches is null || !CanJoinBatches(isLeftBuildSide))
@@ -39,13 +39,13 @@ internal sealed partial class HashJoin
         var buildKeys = isLeftBuildSide ? leftKeys : rightKeys;
         var probeKeys = isLeftBuildSide ? rightKeys : leftKeys;
 
-        var memoryOwner = new HeldSide(isLeftBuildSide, _run.Hold());
+        var memoryOwner = new HeldSide(isLeftBuildSide, _run.OpenReservation());
         var splitBuildSide = buildSide.Batches
             ?? (async (byPartition, token) => RowBatch.Of(await buildSide.SplitAsync(byPartition, token)));
         var pieces =
-            await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, memoryOwner.Held, _run), _run);
+            await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, memoryOwner.Reservation, _run), _run);
         var table = new JoinTable(
-            [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, memoryOwner.Held, _run);
+            [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, memoryOwner.Reservation, _run);
         var buildRows = new Lazy<HeldSide>(() => ConvertToRows(table, memoryOwner));
         if (!table.IsIndexed)
         {
@@ -54,7 +54,7 @@ internal sealed partial class HashJoin
         }
 
         var parts = await probeSide.Batches(keepsPartitions, cancellation);
-        memoryOwner.Readers = parts.Count;
+        memoryOwner.ReaderCount = parts.Count;
         return [.. parts.Select(part => JoinBatchesAsync(part, cancellation))];
 
         async IAsyncEnumerable<Batch> JoinBatchesAsync(
@@ -130,11 +130,11 @@ internal sealed partial class HashJoin
         var rows = new List<object?[]>();
         foreach (var row in table.EnumerateRows())
         {
-            owner.Held.Grow(Sizes.Entry + Sizes.Of(row));
+            owner.Reservation.Grow(Sizes.Entry + Sizes.Of(row));
             rows.Add(row);
         }
 
-        var side = new HeldSide(owner.IsLeft, owner.Held);
+        var side = new HeldSide(owner.IsLeft, owner.Reservation);
         side.BuildIndex(rows, this);
         return side;
     }

@@ -200,23 +200,23 @@ internal sealed partial class HashJoin
         _ => false,
     };
 
-    private async Task<bool> ShouldHoldLeftAsync() =>
+    private async Task<bool> IsLeftBuildSideAsync() =>
         _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
 
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(
         bool keepsPartitions, CancellationToken cancellation)
     {
-        var isLeftBuildSide = await ShouldHoldLeftAsync();
+        var isLeftBuildSide = await IsLeftBuildSideAsync();
         var buildSide = isLeftBuildSide ? _left : _right;
         var probeSide = isLeftBuildSide ? _right : _left;
-        var table = new HeldSide(isLeftBuildSide, _run.Hold());
-        table.BuildIndex(await Parts.LoadAllRowsAsync(buildSide, table.Held, _run), this);
+        var table = new HeldSide(isLeftBuildSide, _run.OpenReservation());
+        table.BuildIndex(await Parts.LoadAllRowsAsync(buildSide, table.Reservation, _run), this);
 
         // The unmatched build rows are known only after the whole probe side was read, so they need a single reader.
         var parts = KeepsUnmatchedRows(isLeftBuildSide)
             ? [probeSide.Read()]
             : await probeSide.SplitAsync(keepsPartitions, cancellation);
-        table.Readers = parts.Count;
+        table.ReaderCount = parts.Count;
         return [.. parts.Select(part => ProbeAsync(part, table, cancellation))];
     }
 
@@ -303,11 +303,11 @@ internal sealed partial class HashJoin
 
         public bool IsLeft => isLeft;
 
-        public Run.Holding Held => reservation;
+        public Run.Holding Reservation => reservation;
 
         public List<object?[]> Rows { get; private set; } = [];
 
-        public int Readers { get; set; }
+        public int ReaderCount { get; set; }
 
         public void BuildIndex(List<object?[]> rows, HashJoin join)
         {
@@ -336,7 +336,7 @@ internal sealed partial class HashJoin
 
         public void Dispose()
         {
-            if (Interlocked.Increment(ref _finishedReaders) == Readers)
+            if (Interlocked.Increment(ref _finishedReaders) == ReaderCount)
             {
                 reservation.Dispose();
             }

@@ -26,7 +26,7 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     /// The number of references to outer columns so far. A part that is planned without increasing it does not depend
     /// on the outer query.
     /// </summary>
-    public int Uses { get; private set; }
+    public int ReferenceCount { get; private set; }
 
     /// <summary>The values of <see cref="Arguments"/> for the current outer row.</summary>
     public object?[] Values { get; set; } = [];
@@ -52,7 +52,7 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
     /// </param>
     public void MarkRowsChanging(OuterColumns? definingScope)
     {
-        Uses++;
+        ReferenceCount++;
         if (this != definingScope)
         {
             ReadsChangingRows = true;
@@ -62,7 +62,7 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
 
     private Computed GetOrAddParameter(Expression argument, SqlType type)
     {
-        Uses++;
+        ReferenceCount++;
         var text = ExpressionText.Of(argument);
         var index = _parameters.FindIndex(entry => entry.Text == text);
         if (index < 0)

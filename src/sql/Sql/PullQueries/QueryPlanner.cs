@@ -27,7 +27,7 @@ internal sealed class QueryPlanner(
     private readonly List<SourceRows> _sources = [];
 
     /// <summary>SELECT * without other clauses.</summary>
-    public static Query Everything { get; } = new(
+    public static Query SelectStar { get; } = new(
         Items: [new SelectItem(Value: null, Alias: null, IsAll: true, Of: null)],
         From: new SourceReference("", Alias: null),
         Joins: [],
@@ -86,7 +86,7 @@ internal sealed class QueryPlanner(
             combined = combined.WithColumnNames([]);
         }
 
-        return selects.Plan(combined, Everything, query.OrderBy, limit, offset);
+        return selects.Plan(combined, SelectStar, query.OrderBy, limit, offset);
     }
 
     public Relation Plan(QueryBranch branch, PlannerScope scope)
@@ -104,10 +104,10 @@ internal sealed class QueryPlanner(
     {
         foreach (var (name, named) in query.With)
         {
-            var outerUsesBefore = scope.Outer?.Uses;
+            var outerUsesBefore = scope.Outer?.ReferenceCount;
             var recursiveRows = query.IsRecursive ? Recursion.Plan(name, named, this, scope, functions, run) : null;
             var rows = recursiveRows ?? Plan(named, scope);
-            var isCorrelated = scope.Outer?.Uses != outerUsesBefore;
+            var isCorrelated = scope.Outer?.ReferenceCount != outerUsesBefore;
             var shared = new SharedRows(rows, run, isFixed: !isCorrelated, scope.Outer);
             scope = scope with { Queries = scope.Queries.SetItem(name, shared) };
         }

@@ -50,7 +50,7 @@ internal static class Recursion
         var outer = new OuterColumns(new Scope([]), scope.Outer);
         var step = queries.Plan(recursiveTerm, new PlannerScope(scope.Queries.SetItem(name, workingTable), outer));
         var arguments = outer.Arguments.Select(functions.CreateCompiler(new Scope([])).Compile).ToArray();
-        var isSelfReferencing = workingTable.Uses > 0;
+        var isSelfReferencing = workingTable.ReaderCount > 0;
         var typedAnchor = isSelfReferencing ? anchor with { Untyped = null } : anchor;
         var (anchorRows, recursiveRows) = SetOperation.CastToCommonTypes(typedAnchor, step, recursiveTerm.Operator, functions);
         var keepsAnchorTypes = anchorRows.Selectable.Zip(anchor.Selectable)
@@ -77,10 +77,10 @@ internal static class Recursion
 
         async IAsyncEnumerable<object?[]> ReadAsync()
         {
-            using var seenMemory = run.Hold();
+            using var seenMemory = run.OpenReservation();
             // Only the previous round and the current one are kept, so two reservations take turns.
-            using var evenRoundMemory = run.Hold();
-            using var oddRoundMemory = run.Hold();
+            using var evenRoundMemory = run.OpenReservation();
+            using var oddRoundMemory = run.OpenReservation();
             var seen = recursiveTerm.Operator == SetOperator.Union
                 ? new HashSet<object?[]>(RowEqualityComparer.Instance)
                 : null;

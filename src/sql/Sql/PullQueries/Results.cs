@@ -45,8 +45,8 @@ internal sealed class Results
 
         var hasGroupBy = query.GroupBy.Count > 0 || query.GroupingSets is not null;
         var hasGroupingClause = hasGroupBy || Having is not null || query.Window is not null;
-        IsGrouped = hasGroupingClause || All.Any(HasAggregate);
-        if (query.Window is not null && query.GroupBy.Count == 0 && !All.Any(HasAggregate))
+        IsGrouped = hasGroupingClause || AllExpressions.Any(HasAggregate);
+        if (query.Window is not null && query.GroupBy.Count == 0 && !AllExpressions.Any(HasAggregate))
         {
             throw new SqlException("WINDOW divides groups by time, and this query has none. Add GROUP BY.");
         }
@@ -56,7 +56,7 @@ internal sealed class Results
     public List<ResultItem> Items { get; set; }
 
     /// <summary>The sort expressions that are not result columns.</summary>
-    public List<Expression> Extra { get; } = [];
+    public List<Expression> ExtraSortExpressions { get; } = [];
 
     public IReadOnlyList<Expression> Groups { get; }
 
@@ -65,12 +65,12 @@ internal sealed class Results
     public bool IsGrouped { get; private set; }
 
     /// <summary>All expressions that are evaluated for a row or group.</summary>
-    public IEnumerable<Expression> All
+    public IEnumerable<Expression> AllExpressions
     {
         get
         {
             Expression[] having = Having is null ? [] : [Having];
-            return [.. Items.Select(item => item.Value), .. Extra, .. having];
+            return [.. Items.Select(item => item.Value), .. ExtraSortExpressions, .. having];
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class Results
             .Where(key => key.All(grouped.Contains))
             .Select(key => key.Key)
             .ToList();
-        return [.. All.SelectMany(FindUnaggregatedColumns).DistinctBy(_scope.GetCanonicalText).Where(IsDetermined)];
+        return [.. AllExpressions.SelectMany(FindUnaggregatedColumns).DistinctBy(_scope.GetCanonicalText).Where(IsDetermined)];
 
         bool IsDetermined(ColumnReference reference) => _scope.TryFind(reference) is { } column
             && tablesGroupedByKey.Contains(column.Source)
@@ -164,7 +164,7 @@ internal sealed class Results
     {
         var value = _resolve(ReplaceAliases(expression, isGrouped: IsGrouped));
         var text = _scope.GetCanonicalText(value);
-        var columnTexts = Items.Select(item => item.Value).Concat(Extra).Select(_scope.GetCanonicalText).ToList();
+        var columnTexts = Items.Select(item => item.Value).Concat(ExtraSortExpressions).Select(_scope.GetCanonicalText).ToList();
         var existing = columnTexts.IndexOf(text);
         if (existing >= 0)
         {
@@ -178,8 +178,8 @@ internal sealed class Results
                 $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(expression)}.");
         }
 
-        var column = Items.Count + Extra.Count;
-        Extra.Add(value);
+        var column = Items.Count + ExtraSortExpressions.Count;
+        ExtraSortExpressions.Add(value);
         IsGrouped |= HasAggregate(value);
         return column;
     }

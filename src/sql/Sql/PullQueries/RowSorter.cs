@@ -65,7 +65,7 @@ internal static class RowSorter
     /// <param name="max">How many of the first rows are wanted; null for all.</param>
     public static async IAsyncEnumerable<object?[]> SortAsync(Relation rows, RowOrder order, long? max, Run run)
     {
-        using var reservation = run.Hold();
+        using var reservation = run.OpenReservation();
         var parts = await Parts.ReduceAsync(rows, CollectCandidatesAsync, run);
         foreach (var row in parts.SelectMany(part => part).Order(order))
         {
@@ -104,7 +104,7 @@ internal static class RowSorter
     public static async IAsyncEnumerable<object?[]> FirstOfEachAsync(
         Relation rows, int[] columns, RowOrder order, Run run)
     {
-        using var reservation = run.Hold();
+        using var reservation = run.OpenReservation();
         var parts = await Parts.ReduceAsync(rows, SelectFirstRowsAsync, run);
         var firstRows = parts[0];
         if (parts.Length > 1)
@@ -142,7 +142,7 @@ internal static class RowSorter
     /// <summary>Removes duplicates, keeping the first of each.</summary>
     public static async IAsyncEnumerable<object?[]> DistinctAsync(IAsyncEnumerable<object?[]> rows, Run run)
     {
-        using var reservation = run.Hold();
+        using var reservation = run.OpenReservation();
         var seen = new HashSet<object?[]>(RowEqualityComparer.Instance);
         await foreach (var row in rows)
         {

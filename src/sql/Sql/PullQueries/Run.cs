@@ -13,7 +13,7 @@ namespace Milena.Sql.PullQueries;
 internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, ServiceMemory memory)
 {
     /// <summary>The setting for the number of rows that a query may keep at a time.</summary>
-    public const string MaxHeldSetting = "ksql.query.pull.max.rows.held";
+    public const string MaxRowsSetting = "ksql.query.pull.max.rows.held";
 
     /// <summary>The setting for the bytes that these rows may take.</summary>
     public const string MaxBytesSetting = "ksql.query.pull.max.bytes.held";
@@ -25,7 +25,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     public ITopicReader Topics => topics;
 
     /// <summary>
-    /// The query's memory account. Buffered rows are charged through <see cref="Hold"/>. Other buffers and caches are
+    /// The query's memory account. Buffered rows are charged through <see cref="OpenReservation"/>. Other buffers and caches are
     /// charged directly, because the limits on held rows do not apply to them.
     /// </summary>
     public MemoryAccount Memory { get; } = StatementBudget.OpenAccount(memory, "The query");
@@ -44,7 +44,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     /// <exception cref="SqlException">A setting for a limit is invalid.</exception>
     public static Run Create(ITopicReader topics, FunctionCatalog functions) => new(
         topics,
-        ReadLimitSetting(functions.Settings, MaxHeldSetting) ?? functions.Dialect.Rules.MaxRowsHeld,
+        ReadLimitSetting(functions.Settings, MaxRowsSetting) ?? functions.Dialect.Rules.MaxRowsHeld,
         ReadLimitSetting(functions.Settings, MaxBytesSetting) ?? (ServiceMemory.HeapBytes / 4),
         topics.Memory);
 
@@ -72,7 +72,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     public void End() => Memory.Dispose();
 
     /// <summary>Opens a reservation for the rows that one operator buffers. Disposing it releases them.</summary>
-    public Holding Hold() => new(this);
+    public Holding OpenReservation() => new(this);
 
     private static long? ReadLimitSetting(IReadOnlyDictionary<string, string> settings, string name)
     {
@@ -115,7 +115,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         var allBytes = Interlocked.Add(ref _bytes, bytes);
         if (rows > 0 && allRows > maxRows)
         {
-            throw CreateLimitError($"{maxRows} of them in memory", MaxHeldSetting);
+            throw CreateLimitError($"{maxRows} of them in memory", MaxRowsSetting);
         }
 
         if (bytes > 0 && allBytes > maxBytes)

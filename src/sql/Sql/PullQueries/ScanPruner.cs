@@ -79,7 +79,7 @@ internal sealed class ScanPruner
     /// Whether a condition tested by <see cref="Admits"/> has a subexpression, such as a cast, that can fail. The
     /// failure evaluates to null, and the record then counts as dropped.
     /// </summary>
-    public bool MayDrop => !_functions.Dialect.Rules.HasThreeValuedLogic
+    public bool CanDropRecords => !_functions.Dialect.Rules.HasThreeValuedLogic
         && _recordConditions.SelectMany(condition => condition.All).Any(CanFail);
 
     /// <summary>Whether a record may satisfy the conditions.</summary>

@@ -30,7 +30,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
             new Results(query, input, expression => _from.Resolve(expression, input.Scope, "SELECT"), functions);
         var sorts = orderBy.Select(results.ResolveOrdering).ToList();
         var distinctOn = ResolveDistinctOn(query, results, sorts);
-        _from.MarkColumnsUsed(results.All.Concat(results.Groups));
+        _from.MarkColumnsUsed(results.AllExpressions.Concat(results.Groups));
         var (rows, expressions) = PlanGroupsAndFunctions(input, query, results);
         var values = expressions.Select(functions.CreateCompiler(rows.Scope).Compile).ToArray();
         sorts.ForEach(sort => RowSorter.CheckIsSortable(values[sort.Column].Type ?? SqlType.String, functions.Dialect));
@@ -123,7 +123,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
                 groups.AddRange(results.FindColumnsDeterminedByKeys());
             }
 
-            var grouping = new HashAggregation(input, groups, results.All, query, functions, run);
+            var grouping = new HashAggregation(input, groups, results.AllExpressions, query, functions, run);
             rows = grouping.Rows;
             rewrite = grouping.Rewrite;
             if (results.Having is { } having)
@@ -138,7 +138,7 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, Fu
             results.Items = calls.Items;
         }
 
-        var values = results.Items.Select(item => item.Value).Concat(results.Extra).Select(rewrite).ToList();
+        var values = results.Items.Select(item => item.Value).Concat(results.ExtraSortExpressions).Select(rewrite).ToList();
         return (functions.Dialect.ComputeColumns(rows, values, functions, run), values);
     }
 }

@@ -67,7 +67,7 @@ internal static class SetOperation
     private static async IAsyncEnumerable<object?[]> IntersectOrExceptAsync(
         IAsyncEnumerable<object?[]> leftRows, IAsyncEnumerable<object?[]> rightRows, SetOperator operation, Run run)
     {
-        using var reservation = run.Hold();
+        using var reservation = run.OpenReservation();
         var counts = new Dictionary<object?[], long>(RowEqualityComparer.Instance);
         await foreach (var row in rightRows)
         {

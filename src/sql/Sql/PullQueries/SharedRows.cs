@@ -11,7 +11,7 @@ internal sealed class SharedRows
 {
     private readonly Relation _rows;
     private readonly Run _run;
-    private readonly bool _isFixed;
+    private readonly bool _isCacheable;
     private readonly OuterColumns? _definingScope;
     private readonly List<OuterColumns> _readerScopes = [];
     private List<object?[]>? _cachedRows;
@@ -22,26 +22,26 @@ internal sealed class SharedRows
     {
         _rows = rows;
         _run = run;
-        _isFixed = isFixed;
+        _isCacheable = isFixed;
         _definingScope = definingScope;
         run.ScheduleAtStart(() => IsCached ? LoadCacheAsync() : Task.CompletedTask);
     }
 
-    public int Uses { get; private set; }
+    public int ReaderCount { get; private set; }
 
     /// <summary>Whether the rows are cached. Valid only after the whole query is planned.</summary>
-    private bool IsCached => _isFixed && (Uses > 1 || _readerScopes.Exists(outer => outer.IsUsed));
+    private bool IsCached => _isCacheable && (ReaderCount > 1 || _readerScopes.Exists(outer => outer.IsUsed));
 
     /// <param name="outer">
     /// The outer columns of the subquery that reads the rows; null if the reader runs only once.
     /// </param>
     public Relation AddReader(OuterColumns? outer)
     {
-        Uses++;
+        ReaderCount++;
         if (outer is not null)
         {
             _readerScopes.Add(outer);
-            if (!_isFixed)
+            if (!_isCacheable)
             {
                 outer.MarkRowsChanging(_definingScope);
             }
@@ -102,7 +102,7 @@ internal sealed class SharedRows
 
     private async Task FillIndexAsync(Dictionary<object?[], List<object?[]>> index, Compiled value)
     {
-        var reservation = _run.Hold();
+        var reservation = _run.OpenReservation();
         await foreach (var row in ReadCachedRowsAsync())
         {
             object?[] key = [Planner.EvaluateOrNull(value, row)];
@@ -132,5 +132,5 @@ internal sealed class SharedRows
     }
 
     /// <remarks>The reservation is not disposed, because the rows are kept until the query ends.</remarks>
-    private async Task LoadCacheAsync() => _cachedRows ??= await Parts.LoadAllRowsAsync(_rows, _run.Hold(), _run);
+    private async Task LoadCacheAsync() => _cachedRows ??= await Parts.LoadAllRowsAsync(_rows, _run.OpenReservation(), _run);
 }

@@ -14,7 +14,7 @@ internal sealed partial class SourceRows
     /// Whether the source can be read as batches. Formats that use a schema registry cannot, because the interpretation
     /// of their records, and the permission to decrypt them, can change over time.
     /// </summary>
-    private bool HasBatches
+    private bool SupportsBatches
     {
         get
         {
@@ -42,7 +42,7 @@ internal sealed partial class SourceRows
         int[] neededSlots = [.. slots.Where(slot => slot >= 0).Distinct()];
         var bufferBytes = (long)ChunkDecoder.BytesPerValue * ColumnBatch.MaxCount * (neededSlots.Length + 1);
         var needsRowDecoder = _source.Decoder is not null && neededSlots.Length > 0;
-        if (needsRowDecoder || pruner.MayDrop || bufferBytes > _run.Topics.Memory.MaxBytes / BufferBudgetDivisor)
+        if (needsRowDecoder || pruner.CanDropRecords || bufferBytes > _run.Topics.Memory.MaxBytes / BufferBudgetDivisor)
         {
             return RowBatch.Of(await ScanAsync(keepsPartitions, cancellation));
         }
@@ -101,7 +101,7 @@ internal sealed partial class SourceRows
                         slots, slot => slot < 0 ? null : chunk.Columns[slot]!.Unpack(from, row - from, scratch));
                     yield return new ColumnBatch(columns, row - from, scratch)
                     {
-                        Admits = pruner.HasConditions ? pruner.Admits : null,
+                        RowPrefilter = pruner.HasConditions ? pruner.Admits : null,
                     };
                 }
 

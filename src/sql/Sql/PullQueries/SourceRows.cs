@@ -85,7 +85,7 @@ internal sealed partial class SourceRows
             Keys = source.IsTable ? [.. keys.Select(column => column.Name)] : [],
             CountAsync = EstimateCountAsync,
         };
-        if (HasBatches)
+        if (SupportsBatches)
         {
             Rows = Rows.WithBatches(SplitBatchesAsync, run);
         }

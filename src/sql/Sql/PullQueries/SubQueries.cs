@@ -40,7 +40,7 @@ internal sealed class SubQueries
         _run = run;
         if (!outer.IsUsed)
         {
-            run.ScheduleAtStart(async () => _uncorrelatedResult = await ExecuteAsync(run.Hold()));
+            run.ScheduleAtStart(async () => _uncorrelatedResult = await ExecuteAsync(run.OpenReservation()));
         }
     }
 
@@ -109,7 +109,7 @@ internal sealed class SubQueries
 
             // Everything that the subquery reads is in memory, so this does not block.
             _outer.Values = arguments;
-            using var reservation = _run.Hold();
+            using var reservation = _run.OpenReservation();
             var result = ExecuteWithStackCheck(reservation);
             var bytes = reservation.Bytes + Sizes.Of(arguments) + (3 * Sizes.Entry);
             reservation.Dispose();

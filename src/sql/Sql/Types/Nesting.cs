@@ -9,7 +9,7 @@ internal static class Nesting
     public const int MaxDepth = 57;
 
     /// <summary>The number of JSON levels that each STRUCT adds to a type's description.</summary>
-    public const int OfStruct = 3;
+    public const int LevelsPerStruct = 3;
 
     private const int MaxComputedDepth = 400;
     private const int MaxComputedParts = 100_000;
@@ -19,7 +19,7 @@ internal static class Nesting
     {
         ArrayType array => 1 + GetDepth(array.Item),
         MapType map => 1 + Math.Max(GetDepth(map.Key), GetDepth(map.Value)),
-        StructType fields => fields.Fields.Select(field => OfStruct + GetDepth(field.Type)).DefaultIfEmpty(1).Max(),
+        StructType fields => fields.Fields.Select(field => LevelsPerStruct + GetDepth(field.Type)).DefaultIfEmpty(1).Max(),
         DecimalType => 1,
         _ => 0,
     };
@@ -31,7 +31,7 @@ internal static class Nesting
         if (GetDepth(type) > MaxDepth)
         {
             throw new SqlException(
-                $"`{name}` is nested {GetDepth(type)} levels deep, and a type may have {MaxDepth}. ARRAY, MAP and DECIMAL count as one, STRUCT as {OfStruct}.");
+                $"`{name}` is nested {GetDepth(type)} levels deep, and a type may have {MaxDepth}. ARRAY, MAP and DECIMAL count as one, STRUCT as {LevelsPerStruct}.");
         }
 
         return type;

@@ -21,22 +21,22 @@ internal sealed class Correlation(Scope outer, ViewContext context)
         _parameters.ConvertAll(parameter => RowSteps.ToReference(parameter.Outer));
 
     /// <summary>Inner values, and the hidden columns that they become.</summary>
-    public List<(Expression Value, ScopeColumn Column)> Carried { get; } = [];
+    public List<(Expression Value, ScopeColumn Column)> CarriedColumns { get; } = [];
 
     /// <summary>The join conditions, over the hidden columns and the placeholders of <see cref="Arguments"/>.</summary>
     private List<Expression> Conditions { get; } = [];
 
     /// <summary>
     /// Whether inner and outer values are related only by equalities. Each outer row then matches a single combination
-    /// of the <see cref="Carried"/> values, so the subquery can group by those values.
+    /// of the <see cref="CarriedColumns"/> values, so the subquery can group by those values.
     /// </summary>
-    public bool IsByEquality { get; private set; } = true;
+    public bool UsesOnlyEqualities { get; private set; } = true;
 
     /// <summary>
     /// The results for an outer row that no inner row matches, such as 0 for COUNT(*); null if the subquery then has no
     /// row.
     /// </summary>
-    public object?[]? Default { get; set; }
+    public object?[]? DefaultRow { get; set; }
 
     /// <summary>Turns a condition into a join condition if it references an outer column.</summary>
     public bool TryTakeCondition(Expression condition, Scope inner)
@@ -56,7 +56,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
         }
 
         // A condition on the outer row alone only decides whether that row matches, so grouping stays possible.
-        IsByEquality &= UsesOneSide(condition, inner, isOuter: true);
+        UsesOnlyEqualities &= UsesOneSide(condition, inner, isOuter: true);
         Conditions.Add(RewriteForJoin(condition, inner));
         return true;
     }
@@ -130,7 +130,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     private ColumnReference AddCarriedColumn(Expression value, Scope inner)
     {
         var type = context.Functions.CreateCompiler(inner).Compile(value).Type ?? SqlType.String;
-        Carried.Add((inner.QualifyColumns(value), context.NewColumn(type) with { Label = ExpressionText.Of(value) }));
-        return RowSteps.ToReference(Carried[^1].Column);
+        CarriedColumns.Add((inner.QualifyColumns(value), context.NewColumn(type) with { Label = ExpressionText.Of(value) }));
+        return RowSteps.ToReference(CarriedColumns[^1].Column);
     }
 }

@@ -38,7 +38,7 @@ internal sealed record Lateral(
         {
             var correlationConditions = correlation.GetJoinConditions(correlation.Arguments);
             var selectable = (IReadOnlyList<ScopeColumn>)[.. left.Selectable, .. rows.Selectable];
-            if (correlation.Default is not { } defaults)
+            if (correlation.DefaultRow is not { } defaults)
             {
                 var plainJoin = new JoinStep(
                     left, rows, [.. correlationConditions, .. on], keepsLeft, keepsRight: false, context);

@@ -181,7 +181,7 @@ internal sealed class FromStep(
             }
 
             // A join in parentheses with an alias counts as a subquery.
-            var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
+            var select = QueryPlanner.SelectStar with { From = joined.From, Joins = joined.Joins };
             var branch = new QueryBranch(SetOperator.UnionAll, select, Nested: null);
             var subquery = new QueryExpression(With: [], [branch], OrderBy: [], Limit: null, Offset: null);
             return PlanItem(reference with { Joined = null, Query = subquery }, new Scope([]));
@@ -213,7 +213,7 @@ internal sealed class FromStep(
 
         if (reference.Schema is null && namedQueries.TryGetValue(reference.Name, out var view))
         {
-            view.Uses++;
+            view.ReaderCount++;
             var node = view.Node;
             var facts = node.Facts.Select(fact => TrackRankThrough(view, fact));
             var withFacts = node.WithColumnNames(node.Scope.Columns, node.Selectable, [.. facts]);
@@ -271,7 +271,7 @@ internal sealed class FromStep(
         }
         else
         {
-            var select = QueryPlanner.Everything with { From = reference with { IsLateral = false } };
+            var select = QueryPlanner.SelectStar with { From = reference with { IsLateral = false } };
             var branch = new QueryBranch(SetOperator.UnionAll, select, null);
             rows = ApplyAliases(
                 context.PullQueries.Plan(branch, EmptyPlannerScope with { Outer = outer }), name, reference);

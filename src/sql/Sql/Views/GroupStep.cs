@@ -68,7 +68,7 @@ internal sealed class GroupStep
     public Func<Expression, Expression> Rewrite { get; }
 
     /// <summary>The row that a group without rows would have in <see cref="Node"/>.</summary>
-    public object?[] RowOfNone
+    public object?[] EmptyGroupRow
     {
         get
         {
@@ -85,7 +85,7 @@ internal sealed class GroupStep
         string title, ViewNode input, int[] key, RunningCall[] calls, RowAggregator aggregator, ViewContext context,
         IReadOnlyList<ScopeColumn> results)
     {
-        var closing = context.ClosingOf(input, key);
+        var closing = context.FindClosingForKey(input, key);
         var keepsValues = Array.Exists(calls, call => call.Function.KeepsValues);
         var state = closing is null ? "a row for each group" : "a row for each open group";
         if (keepsValues)
@@ -99,9 +99,9 @@ internal sealed class GroupStep
         }
 
         var warning = context.FindWindowWarning("An aggregation", input, key);
-        if (keepsValues && input.Grows && closing is null)
+        if (keepsValues && input.GrowsOverTime && closing is null)
         {
-            warning ??= $"An aggregate function keeps the values of a stream, {ViewContext.Unbounded}. Group by a window too, and set grace_period.";
+            warning ??= $"An aggregate function keeps the values of a stream, {ViewContext.UnboundedStateText}. Group by a window too, and set grace_period.";
         }
 
         return new ViewNode(
@@ -114,8 +114,8 @@ internal sealed class GroupStep
             ],
             Keys = [new UniqueKey([.. Enumerable.Range(0, key.Length)], IsEnforced: true)],
             IsAppendOnly = false,
-            Grows = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
-            State = state,
+            GrowsOverTime = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
+            StateDescription = state,
             Warning = warning,
             Build = (topology, node) =>
                 topology.GroupByKey(input, key, closing).Aggregate(aggregator, new RowCodec(context.Codec, node.Width)),
@@ -310,7 +310,7 @@ internal sealed class GroupStep
         });
         var rows = new ViewNode(null, marked.Scope.Columns, marked)
         {
-            OnNeed = marked.Need,
+            OnColumnNeeded = marked.MarkColumnNeeded,
             Build = (topology, _) => topology.GetOrBuild(marked).Concat(constants),
         };
         return (rows, marker[0]);

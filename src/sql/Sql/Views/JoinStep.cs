@@ -19,9 +19,9 @@ internal sealed class JoinStep
     private readonly ViewContext _context;
     private readonly Side _left;
     private readonly Side _right;
-    private readonly string _detail;
+    private readonly string _explainDetail;
     private readonly Compiled[] _residualConditions;
-    private readonly long?[] _slacksMs;
+    private readonly long?[] _keySlacksMs;
     private readonly Closing? _closing;
 
     /// <param name="on">The parts of the condition. Their columns are unambiguous among those of both sides.</param>
@@ -39,7 +39,7 @@ internal sealed class JoinStep
         {
             Build = (_, _) => throw new InvalidOperationException("This step only names the columns of a condition."),
         };
-        _detail = PlanText.FormatClause("on", on, joinedColumns);
+        _explainDetail = PlanText.FormatClause("on", on, joinedColumns);
         var joinKeys = new List<(RowValue Left, RowValue Right)>();
         var residual = new List<Expression>();
         foreach (var condition in on)
@@ -56,11 +56,11 @@ internal sealed class JoinStep
 
         _left = new Side(left.WithColumns(joinKeys.Select(pair => pair.Left), context), left.Width, keepsLeft);
         _right = new Side(right.WithColumns(joinKeys.Select(pair => pair.Right), context), right.Width, keepsRight);
-        _slacksMs =
+        _keySlacksMs =
         [
             .. joinKeys.Select(pair => RowSteps.MaxIfBothKnown(pair.Left.Fact.SlackMs, pair.Right.Fact.SlackMs)),
         ];
-        _closing = context.FindClosing(_slacksMs);
+        _closing = context.FindClosing(_keySlacksMs);
         if (_closing is null && context.Options.Grace is not null)
         {
             if (TryAddTimeBuckets(_left, _right, residual) is { } byLeftTime)
@@ -87,19 +87,19 @@ internal sealed class JoinStep
         }
     }
 
-    private string State => _closing is null ? "both sides' rows" : "both sides' rows of open windows";
+    private string StateDescription => _closing is null ? "both sides' rows" : "both sides' rows of open windows";
 
     private string? Warning
     {
         get
         {
-            var hasGrowingInput = _left.Node.Grows || _right.Node.Grows;
+            var hasGrowingInput = _left.Node.GrowsOverTime || _right.Node.GrowsOverTime;
             if (_closing is not null || !hasGrowingInput)
             {
                 return null;
             }
 
-            return $"A join keeps all rows of a stream, {ViewContext.Unbounded}. Join streams by equal windows or within a range of event time, "
+            return $"A join keeps all rows of a stream, {ViewContext.UnboundedStateText}. Join streams by equal windows or within a range of event time, "
                 + "and set grace_period.";
         }
     }
@@ -126,15 +126,15 @@ internal sealed class JoinStep
         var leftPadding = new object?[left.Width];
         rightPadding ??= new object?[right.Width];
         var isInnerJoin = !left.IsKept && !right.IsKept;
-        return new ViewNode($"{KindName} join{_detail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
+        return new ViewNode($"{KindName} join{_explainDetail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
         {
             Selectable = selectable,
             Facts = [.. GetColumnFacts(left, isPadded: right.IsKept), .. GetColumnFacts(right, isPadded: left.IsKept)],
             Keys = left.IsKept && right.IsKept ? [] : DeriveUniqueKeys(),
             IsAppendOnly = isInnerJoin && left.Node.IsAppendOnly && right.Node.IsAppendOnly,
-            State = State,
+            StateDescription = StateDescription,
             Warning = Warning,
-            OnNeed = RequireColumn,
+            OnColumnNeeded = RequireColumn,
             Build = (topology, _) =>
             {
                 Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => ConcatRows(row, rightPadding) : null;
@@ -155,16 +155,16 @@ internal sealed class JoinStep
         object?[] AppendMatchFlag(object?[] row, bool isMatched) =>
             [.. row.AsSpan(0, _left.Width), isMatched ? matched : unmatched];
         return new ViewNode(
-            $"Semi join{_detail}", [.. _left.Columns, _context.NewColumn(SqlType.Boolean)], _left.Node, _right.Node)
+            $"Semi join{_explainDetail}", [.. _left.Columns, _context.NewColumn(SqlType.Boolean)], _left.Node, _right.Node)
         {
             Selectable = selectable,
             Facts = [.. GetColumnFacts(_left, isPadded: false), default],
             Keys = [.. GetUniqueKeys(_left, 0)],
             IsAppendOnly = false,
-            Grows = _left.Node.Grows,
-            State = State,
+            GrowsOverTime = _left.Node.GrowsOverTime,
+            StateDescription = StateDescription,
             Warning = Warning,
-            OnNeed = column => _left.Node.MarkNeeded(column < _left.Width ? [column] : []),
+            OnColumnNeeded = column => _left.Node.MarkNeeded(column < _left.Width ? [column] : []),
             Build = (topology, _) =>
             {
                 var marked = GroupByJoinKey(topology, _left)
@@ -243,11 +243,11 @@ internal sealed class JoinStep
     {
         if (column < _left.Width)
         {
-            _left.Node.Need(column);
+            _left.Node.MarkColumnNeeded(column);
         }
         else
         {
-            _right.Node.Need(column - _left.Width);
+            _right.Node.MarkColumnNeeded(column - _left.Width);
         }
     }
 
@@ -288,7 +288,7 @@ internal sealed class JoinStep
                 return side.Time.SlackMs;
             }
 
-            return _slacksMs.ElementAtOrDefault(Array.IndexOf(side.Key, column));
+            return _keySlacksMs.ElementAtOrDefault(Array.IndexOf(side.Key, column));
         }
     }
 

@@ -94,14 +94,14 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         if (kind == SubQueryKind.Exists)
         {
             // A subquery with a default row, such as a global aggregation, always has a row.
-            return correlation.Default is null ? AddSemiJoin(input, inner, on) : (input, new Literal(true));
+            return correlation.DefaultRow is null ? AddSemiJoin(input, inner, on) : (input, new Literal(true));
         }
 
-        if (kind == SubQueryKind.Value || correlation.Default is not null)
+        if (kind == SubQueryKind.Value || correlation.DefaultRow is not null)
         {
             var (single, column) = ReduceToSingleRow(inner);
             var defaults = new object?[single.Width];
-            defaults[column] = correlation.Default?[0];
+            defaults[column] = correlation.DefaultRow?[0];
             var result = RowSteps.ToReference(single.Scope.Columns[column]);
             var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context)
                 .CreateJoinNode(input.Selectable, defaults);
@@ -129,7 +129,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         }
 
         // Without a match, the result is null if either operand of any comparison was null.
-        var nullCandidates = correlation.IsByEquality ? ReduceToNullFlags(inner) : inner;
+        var nullCandidates = correlation.UsesOnlyEqualities ? ReduceToNullFlags(inner) : inner;
         (input, var isUnknown) = AddSemiJoin(input, nullCandidates, [.. on, CreateUnknownTest(operand, item)]);
         return (input,
             new Case(null, [(found, new Literal(true)), (isUnknown, new Literal(null))], new Literal(false)));
@@ -153,7 +153,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     {
         var isValueNull = new IsNull(new Call("COALESCE", [value]));
         // With a correlation by equality, the item column already holds the null flag.
-        Expression isItemNull = correlation.IsByEquality ? item : new IsNull(new Call("COALESCE", [item]));
+        Expression isItemNull = correlation.UsesOnlyEqualities ? item : new IsNull(new Call("COALESCE", [item]));
         return new Binary("OR", isValueNull, isItemNull);
     }
 
@@ -171,11 +171,11 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     {
         // Reduce the inner side to one row per key. The outer rows are then updated only when a key gains its first
         // inner row or loses its last.
-        if (kind == SubQueryKind.Exists && correlation.IsByEquality)
+        if (kind == SubQueryKind.Exists && correlation.UsesOnlyEqualities)
         {
             inner = new OrderSteps(context)
                 .PlanDistinct(
-                    inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.Carried.Count)], "Distinct");
+                    inner, [.. Enumerable.Range(rows.Selectable.Count, correlation.CarriedColumns.Count)], "Distinct");
         }
 
         var node = new JoinStep(input, inner, on, keepsLeft: true, keepsRight: false, context)
@@ -187,7 +187,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     private (ViewNode, int) ReduceToSingleRow(ViewNode inner)
     {
         int[] key = [.. Enumerable.Range(1, inner.Width - 1)];
-        if (!correlation.IsByEquality)
+        if (!correlation.UsesOnlyEqualities)
         {
             throw ViewContext.CreateUnsupportedError(
                 "a subquery for a value that compares with the outer row by other than =", "Write it as a join.");

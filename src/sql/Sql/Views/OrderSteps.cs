@@ -17,7 +17,7 @@ internal sealed class OrderSteps(ViewContext context)
         // A separate projection, so that this step stores only the columns that it needs.
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.MarkNeeded(key);
-        var closing = context.ClosingOf(input, key);
+        var closing = context.FindClosingForKey(input, key);
         var state = input.IsAppendOnly ? "the key of each different row" : "each different row";
         if (closing is not null)
         {
@@ -29,9 +29,9 @@ internal sealed class OrderSteps(ViewContext context)
             Selectable = input.Selectable,
             Facts = KeepFactsOfKey(input, key),
             Keys = [new UniqueKey(key, IsEnforced: true)],
-            State = state,
+            StateDescription = state,
             Warning = title is null ? null : context.FindWindowWarning("DISTINCT", input, key),
-            OnNeed = input.Need,
+            OnColumnNeeded = input.MarkColumnNeeded,
             Build = (topology, _) => topology.GroupByKey(input, key, closing).First(),
         };
     }
@@ -42,7 +42,7 @@ internal sealed class OrderSteps(ViewContext context)
     {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.MarkNeeded(key.Concat(sorts.Select(sort => sort.Column)));
-        var closing = context.ClosingOf(input, key);
+        var closing = context.FindClosingForKey(input, key);
         var order = new RowOrder(sorts, context.Functions.Dialect.Compare);
         UniqueKey[] rankKeys = [];
         if (ranking == Ranking.RowNumber)
@@ -52,9 +52,9 @@ internal sealed class OrderSteps(ViewContext context)
         }
 
         var warning = context.FindWindowWarning("A top-N", input, key);
-        if (closing is null && !input.IsAppendOnly && input.Grows)
+        if (closing is null && !input.IsAppendOnly && input.GrowsOverTime)
         {
-            warning ??= $"A top-N keeps all rows of a growing input because they can change, {ViewContext.Unbounded}. Partition it by a window.";
+            warning ??= $"A top-N keeps all rows of a growing input because they can change, {ViewContext.UnboundedStateText}. Partition it by a window.";
         }
 
         var storedRows = input.IsAppendOnly ? "the first" : "all";
@@ -64,10 +64,10 @@ internal sealed class OrderSteps(ViewContext context)
             Facts = [.. KeepFactsOfKey(input, key), default],
             Keys = [.. rankKeys, .. input.Keys.Select(unique => unique with { IsEnforced = false })],
             IsAppendOnly = false,
-            Grows = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
-            State = DescribePartitionState(storedRows, closing),
+            GrowsOverTime = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
+            StateDescription = DescribePartitionState(storedRows, closing),
             Warning = warning,
-            OnNeed = input.MarkNeededIfPresent,
+            OnColumnNeeded = input.MarkNeededIfPresent,
             Build = (topology, node) =>
             {
                 var partitions = topology.GroupByKey(input, key, closing);
@@ -245,7 +245,7 @@ internal sealed class OrderSteps(ViewContext context)
     {
         var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.MarkNeeded(key.Concat(sorts.Select(sort => sort.Column)).Concat(uses));
-        var closing = context.ClosingOf(input, key);
+        var closing = context.FindClosingForKey(input, key);
         var timeColumn = -1;
         long? slackMs = null;
         if (sorts is [{ IsDescending: false } firstSort, ..] && !step.ReadsAll)
@@ -273,10 +273,10 @@ internal sealed class OrderSteps(ViewContext context)
         }
 
         string? warning = null;
-        if (input.Grows && !discardsOldRows && closing is null)
+        if (input.GrowsOverTime && !discardsOldRows && closing is null)
         {
             var advice = slackMs is null ? "Order it by event time with a bounded or running frame, and set" : "Set";
-            warning = $"A window function keeps all rows of a stream, {ViewContext.Unbounded}. "
+            warning = $"A window function keeps all rows of a stream, {ViewContext.UnboundedStateText}. "
                 + $"{advice} grace_period to limit it.";
         }
 
@@ -287,9 +287,9 @@ internal sealed class OrderSteps(ViewContext context)
             Facts = [.. facts, .. new ColumnFact[step.Calls.Count]],
             Keys = [.. input.Keys.Select(unique => unique with { IsEnforced = false })],
             IsAppendOnly = false,
-            State = state,
+            StateDescription = state,
             Warning = warning,
-            OnNeed = input.MarkNeededIfPresent,
+            OnColumnNeeded = input.MarkNeededIfPresent,
             Build = (topology, _) => topology.GroupByKey(input, key, closing)
                 .Over(window, (row, value) => (object?[])[.. row, .. step.ResultsOf(value)]),
         };

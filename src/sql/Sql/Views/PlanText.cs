@@ -50,7 +50,7 @@ internal static class PlanText
                     return;
                 }
 
-                lines.Add(node.State is null ? line : $"{line} [state: {node.State}]");
+                lines.Add(node.StateDescription is null ? line : $"{line} [state: {node.StateDescription}]");
                 depth++;
             }
 

@@ -12,7 +12,7 @@ internal sealed class NamedView(Func<ViewNode> plan)
 {
     public ViewNode Node => field ??= plan();
 
-    public int Uses { get; set; }
+    public int ReaderCount { get; set; }
 }
 
 /// <summary>Finds rankings that an outer WHERE limits to their first rows, as in <c>WHERE row_num &lt;= 3</c>.</summary>
@@ -52,7 +52,7 @@ internal sealed class RankLimits
     public bool CompleteFirstPass()
     {
         var withSingleReader = _candidateLimits.Where(
-            candidate => candidate.Column.Through.All(view => view.Uses == 1));
+            candidate => candidate.Column.Through.All(view => view.ReaderCount == 1));
         _limits = withSingleReader.GroupBy(candidate => candidate.Column.Number)
             .ToDictionary(ranking => ranking.Key, ranking => ranking.Min(candidate => candidate.Limit));
         _rankingCount = 0;

@@ -30,7 +30,7 @@ internal static class RowSteps
             Facts = Array.ConvertAll(values, value => value.Fact),
             Keys = [.. preservedKeys],
             Untyped = untypedValues.ToDictionary(value => value.Index, value => value.Item.Compiled),
-            OnNeed = column => input.MarkNeeded(values[column].Uses),
+            OnColumnNeeded = column => input.MarkNeeded(values[column].Uses),
             Build = (topology, node) =>
             {
                 var needed = node.NeededColumns;
@@ -102,7 +102,7 @@ internal static class RowSteps
             Selectable = input.Selectable,
             Facts = input.Facts,
             Keys = input.Keys,
-            OnNeed = input.Need,
+            OnColumnNeeded = input.MarkColumnNeeded,
             Build = (topology, _) => topology.GetOrBuild(input).Filter(row => IsSatisfied(condition.Compiled, row)),
         };
     }
@@ -123,7 +123,7 @@ internal static class RowSteps
         {
             Selectable = input.Selectable,
             Facts = [.. input.Facts, .. added.Select(column => column.Fact)],
-            OnNeed = input.MarkNeededIfPresent,
+            OnColumnNeeded = input.MarkNeededIfPresent,
             Build = (topology, _) =>
                 topology.GetOrBuild(input).FlatMap(row => expand(row).Select(more => (object?[])[.. row, .. more])),
         };
@@ -138,10 +138,10 @@ internal static class RowSteps
                 .. first.Facts.Zip(
                     next.Facts, (left, right) => new ColumnFact(MaxIfBothKnown(left.SlackMs, right.SlackMs))),
             ],
-            OnNeed = column =>
+            OnColumnNeeded = column =>
             {
-                first.Need(column);
-                next.Need(column);
+                first.MarkColumnNeeded(column);
+                next.MarkColumnNeeded(column);
             },
             Build = (topology, _) => topology.GetOrBuild(first).Concat(topology.GetOrBuild(next)),
         };

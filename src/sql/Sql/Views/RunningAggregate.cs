@@ -154,7 +154,7 @@ internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot
 
     public override object? Result(in AggregateCell cell, GroupValues? values)
     {
-        using var reservation = slot.Run.Hold();
+        using var reservation = slot.Run.OpenReservation();
         var state = aggregation.Begin();
         foreach (var (arguments, count) in values?.Sorted(slot.Multiset, _format, ByBytes).Ascending ?? [])
         {

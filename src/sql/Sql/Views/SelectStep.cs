@@ -34,8 +34,8 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var distinctOn = query.DistinctOn.Select(
             value =>
                 results.ResolveOrdering(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
-        var correlationColumns = correlation?.Carried ?? [];
-        if (correlation is { IsByEquality: false } && GroupsRanksOrLimits(query, results, ending))
+        var correlationColumns = correlation?.CarriedColumns ?? [];
+        if (correlation is { UsesOnlyEqualities: false } && GroupsRanksOrLimits(query, results, ending))
         {
             throw ViewContext.CreateUnsupportedError(
                 "a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows",
@@ -43,7 +43,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         }
 
         List<Expression> values =
-            [.. results.Items.Select(item => item.Value), .. results.Extra, .. correlationColumns.Select(value => value.Value)];
+            [.. results.Items.Select(item => item.Value), .. results.ExtraSortExpressions, .. correlationColumns.Select(value => value.Value)];
         var rows = results.IsGrouped ? PlanGrouping(input, query, results, values, ending) : input;
         rows = _orderSteps.PlanWindowFunctions(rows, values, values[^correlationColumns.Count..]);
         rows = ExpandSetFunctions(rows, values);
@@ -55,7 +55,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         List<ScopeColumn> visible =
             [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
         List<ScopeColumn> hidden = [.. correlationColumns.Select(value => value.Column)];
-        var extraSortColumns = compiled.Skip(resultCount).Take(results.Extra.Count).Select(value => context.NewColumn(value.Type));
+        var extraSortColumns = compiled.Skip(resultCount).Take(results.ExtraSortExpressions.Count).Select(value => context.NewColumn(value.Type));
         rows = rows.Select([.. visible.Concat(extraSortColumns).Concat(hidden).Zip(compiled)], visible);
 
         int[] correlationKey = [.. Enumerable.Range(values.Count - hidden.Count, hidden.Count)];
@@ -95,13 +95,13 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
             return true;
         }
 
-        return results.All.SelectMany(expression => expression.All).Any(part => part is Call { Over: not null });
+        return results.AllExpressions.SelectMany(expression => expression.All).Any(part => part is Call { Over: not null });
     }
 
     /// <param name="values">Modified in place: each expression is rewritten to refer to the grouped rows.</param>
     private ViewNode PlanGrouping(ViewNode input, Query query, Results results, List<Expression> values, Ending ending)
     {
-        var correlationValues = correlation?.Carried.ConvertAll(value => value.Value) ?? [];
+        var correlationValues = correlation?.CarriedColumns.ConvertAll(value => value.Value) ?? [];
         var isCorrelated = correlation is { Arguments.Count: > 0 };
         var isGlobal = isCorrelated && query.GroupBy.Count == 0;
         var mayHaveNoRow = results.Having is not null || ending.Offset > 0 || ending.Limit == 0;
@@ -117,7 +117,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var allowsDeterminedColumns = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null;
         var keyDependentColumns = allowsDeterminedColumns ? results.FindColumnsDeterminedByKeys() : [];
         var step =
-            new GroupStep(input, [.. results.Groups, .. keyDependentColumns, .. correlationValues], [.. results.All], query, context);
+            new GroupStep(input, [.. results.Groups, .. keyDependentColumns, .. correlationValues], [.. results.AllExpressions], query, context);
         for (var i = 0; i < values.Count; i++)
         {
             values[i] = step.Rewrite(values[i]);
@@ -125,9 +125,9 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
 
         if (isGlobal)
         {
-            var emptyGroupRow = step.RowOfNone;
+            var emptyGroupRow = step.EmptyGroupRow;
             var items = values.Take(results.Items.Count).Select(value => context.Compile(value, step.Node).Compiled);
-            correlation!.Default = [.. items.Select(item => RowValue.Evaluate(item, emptyGroupRow))];
+            correlation!.DefaultRow = [.. items.Select(item => RowValue.Evaluate(item, emptyGroupRow))];
         }
 
         if (results.Having is not { } having)

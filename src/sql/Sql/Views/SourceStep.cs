@@ -29,14 +29,14 @@ internal static class SourceStep
             Facts = [.. rows.Scope.Columns.Select(GetColumnFact)],
             Keys = GetUniqueKeys(source),
             IsAppendOnly = !source.IsTable,
-            Grows = !source.IsTable,
-            State = source.IsTable ? "the current rows" : null,
+            GrowsOverTime = !source.IsTable,
+            StateDescription = source.IsTable ? "the current rows" : null,
             Build = (topology, node) => BuildRelation(topology, node, source, context),
         };
         var hasWatermark = !source.IsTable && context.Options.Grace is not null;
         if (hasWatermark)
         {
-            node.Need(rowTimeIndex);
+            node.MarkColumnNeeded(rowTimeIndex);
         }
 
         context.SourceSteps.Add((source.Name, node));

@@ -43,7 +43,7 @@ internal sealed record Closing(Func<RowKey, long> At);
 internal sealed class ViewContext(
     FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options, Run run, RankLimits ranks)
 {
-    public const string Unbounded = "so its state grows without a bound";
+    public const string UnboundedStateText = "so its state grows without a bound";
 
     private int _generatedNameCount;
 
@@ -163,7 +163,7 @@ internal sealed class ViewContext(
         return new Closing(key => ToEpochMs(key[timeColumn]) + minSlackMs);
     }
 
-    public Closing? ClosingOf(ViewNode node, int[] key) =>
+    public Closing? FindClosingForKey(ViewNode node, int[] key) =>
         FindClosing(key.Select(column => node.Facts[column].SlackMs));
 
     /// <summary>The warning for groups that have a time in their key, and never close.</summary>
@@ -172,12 +172,12 @@ internal sealed class ViewContext(
         var hasEventTimeKey = Array.Exists(key, column => node.Facts[column].SlackMs is not null);
         if (hasEventTimeKey && options.Grace is null)
         {
-            return $"{step} keeps all past windows for late records, {Unbounded}. Set grace_period to close them.";
+            return $"{step} keeps all past windows for late records, {UnboundedStateText}. Set grace_period to close them.";
         }
 
-        if (!hasEventTimeKey && node.Grows && Array.Exists(key, column => IsTimeType(node.Scope.Columns[column].Type)))
+        if (!hasEventTimeKey && node.GrowsOverTime && Array.Exists(key, column => IsTimeType(node.Scope.Columns[column].Type)))
         {
-            return $"{step} goes by a time that is not a stream's event time, {Unbounded}. "
+            return $"{step} goes by a time that is not a stream's event time, {UnboundedStateText}. "
                 + "Name the column in the stream's TIMESTAMP property, and set grace_period.";
         }
 

@@ -38,7 +38,7 @@ internal sealed class ViewNode
         _needed = new bool[columns.Count];
         Facts = new ColumnFact[columns.Count];
         IsAppendOnly = Array.TrueForAll(inputs, input => input.IsAppendOnly);
-        Grows = Array.Exists(inputs, input => input.Grows);
+        GrowsOverTime = Array.Exists(inputs, input => input.GrowsOverTime);
     }
 
     /// <summary>The step's line in EXPLAIN; null for a step that only rearranges columns.</summary>
@@ -63,16 +63,16 @@ internal sealed class ViewNode
     public bool IsAppendOnly { get; init; }
 
     /// <summary>Whether the number of rows keeps growing as records are appended to the source streams.</summary>
-    public bool Grows { get; init; }
+    public bool GrowsOverTime { get; init; }
 
     /// <summary>Describes the step's stored state for EXPLAIN; null for a stateless step.</summary>
-    public string? State { get; init; }
+    public string? StateDescription { get; init; }
 
     /// <summary>A warning for the user, set if the step's state grows without bound.</summary>
     public string? Warning { get; init; }
 
     /// <summary>Called once when a column is marked as needed, to mark the input columns that it depends on.</summary>
-    public Action<int>? OnNeed { get; init; }
+    public Action<int>? OnColumnNeeded { get; init; }
 
     /// <summary>Adds the step to a topology. Called after planning of the whole query has finished.</summary>
     public required Func<ViewTopology, ViewNode, KRelation<object?[]>> Build { get; init; }
@@ -85,16 +85,16 @@ internal sealed class ViewNode
     {
         foreach (var column in columns)
         {
-            Need(column);
+            MarkColumnNeeded(column);
         }
     }
 
-    public void Need(int column)
+    public void MarkColumnNeeded(int column)
     {
         if (!_needed[column])
         {
             _needed[column] = true;
-            OnNeed?.Invoke(column);
+            OnColumnNeeded?.Invoke(column);
         }
     }
 
@@ -103,7 +103,7 @@ internal sealed class ViewNode
     {
         if (column < Width)
         {
-            Need(column);
+            MarkColumnNeeded(column);
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class ViewNode
             Selectable = selectable,
             Facts = facts ?? Facts,
             Keys = Keys,
-            OnNeed = Need,
+            OnColumnNeeded = MarkColumnNeeded,
             Build = (topology, _) => topology.GetOrBuild(this),
         };
 }

@@ -72,11 +72,11 @@ internal sealed class ViewPlan
         get
         {
             var warnings = PlanText.CollectWarnings(_root);
-            var isGrowingKeylessTable = IsTable && _keyColumns.Length == 0 && _root.Grows;
-            if (warnings.Count == 0 && isGrowingKeylessTable && _context.ClosingOf(_root, _valueColumns) is null)
+            var isGrowingKeylessTable = IsTable && _keyColumns.Length == 0 && _root.GrowsOverTime;
+            if (warnings.Count == 0 && isGrowingKeylessTable && _context.FindClosingForKey(_root, _valueColumns) is null)
             {
                 warnings.Add(
-                    $"The result counts the copies of each of its rows, {ViewContext.Unbounded}. Select its window or event time too.");
+                    $"The result counts the copies of each of its rows, {ViewContext.UnboundedStateText}. Select its window or event time too.");
             }
 
             return warnings;
@@ -181,7 +181,7 @@ internal sealed class ViewPlan
     /// <summary>The key of each record is the hash of its row, followed by the number of the row's copy.</summary>
     private KStream<SqlKey, object?[]> UpsertByWholeRow(KRelation<object?[]> rows, RowCodec format)
     {
-        var closing = _context.ClosingOf(_root, _valueColumns);
+        var closing = _context.FindClosingForKey(_root, _valueColumns);
         Func<object?[], long>? getClosingTime = closing is null
             ? null
             : row => closing.At(new RowKey(row, _valueColumns));

@@ -57,7 +57,7 @@ internal sealed class ViewPlanner(ViewContext context)
 
         var select = new SelectStep(new FromStep(this, namedQueries, context), null, context);
         return select.Plan(
-            combined.WithColumnNames(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
+            combined.WithColumnNames(names.Scope.Columns, names.Selectable), QueryPlanner.SelectStar, ending);
     }
 
     private static bool ReadsName(QueryExpression query, string name) =>

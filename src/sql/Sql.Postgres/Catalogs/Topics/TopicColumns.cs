@@ -128,19 +128,19 @@ internal sealed class TopicColumns
     {
         private readonly TopicColumns _columns;
         private readonly ISchemaRegistry? _registry;
-        private readonly IReadOnlyList<bool> _needed;
-        private readonly Dictionary<string, int> _positions;
+        private readonly IReadOnlyList<bool> _isColumnNeeded;
+        private readonly Dictionary<string, int> _columnIndexByField;
         private readonly Payloads _payloads;
 
         public Decoder(TopicColumns columns, ISchemaRegistry? registry, IReadOnlyList<bool> needed)
         {
             _columns = columns;
             _registry = registry;
-            _needed = needed;
-            _positions = columns._fields.Index()
+            _isColumnNeeded = needed;
+            _columnIndexByField = columns._fields.Index()
                 .Where(field => needed[field.Index])
                 .ToDictionary(field => field.Item.Name, field => field.Index);
-            _payloads = new Payloads(registry, _positions.Keys);
+            _payloads = new Payloads(registry, _columnIndexByField.Keys);
         }
 
         public object?[] Read(StoredRecord record)
@@ -149,7 +149,7 @@ internal sealed class TopicColumns
             var fieldCount = _columns._fields.Count;
             try
             {
-                if (_positions.Count > 0 && record.Value is not null)
+                if (_columnIndexByField.Count > 0 && record.Value is not null)
                 {
                     ReadFieldColumns(record, record.Value, row);
                 }
@@ -162,7 +162,7 @@ internal sealed class TopicColumns
                 throw SqlError.Of("22000", $"{DescribeRecord(record)} cannot be read: {e.Message}");
             }
 
-            row[fieldCount + 2] = _needed[fieldCount + 2] ? FormatHeaders(record) : null;
+            row[fieldCount + 2] = _isColumnNeeded[fieldCount + 2] ? FormatHeaders(record) : null;
             row[fieldCount + 3] = record.Partition;
             row[fieldCount + 4] = record.Offset;
             row[fieldCount + 5] = record.TimestampMs;
@@ -173,7 +173,7 @@ internal sealed class TopicColumns
         {
             foreach (var field in _payloads.ReadFields(value))
             {
-                if (!_positions.TryGetValue(field.Name, out var column))
+                if (!_columnIndexByField.TryGetValue(field.Name, out var column))
                 {
                     continue;
                 }
@@ -187,7 +187,7 @@ internal sealed class TopicColumns
 
         private object? ReadKeyOrValue(in StoredRecord record, byte[]? data, int column)
         {
-            if (data is null || !_needed[column])
+            if (data is null || !_isColumnNeeded[column])
             {
                 return null;
             }

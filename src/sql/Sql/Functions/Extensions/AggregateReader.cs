@@ -27,8 +27,8 @@ internal static class AggregateReader
         var stateType = NetTypes.ToSqlType(typeArguments[1]);
         var resultType = NetTypes.ToSqlType(typeArguments[2]);
         List<SqlType> types = [.. columns.Select(column => NetTypes.ToSqlType(column))];
-        var hasUnboundResult = FunctionReader.HasAnyDecimal(resultType) && !types.Exists(FunctionReader.HasAnyDecimal);
-        if (FunctionReader.HasAnyDecimal(stateType) || hasUnboundResult)
+        var hasUnboundResult = FunctionReader.HasUnboundDecimal(resultType) && !types.Exists(FunctionReader.HasUnboundDecimal);
+        if (FunctionReader.HasUnboundDecimal(stateType) || hasUnboundResult)
         {
             throw new NotSupportedException(
                 "its state or result is a decimal without digits. Put it into a record: record Sum([SqlDecimal(20, 2)] decimal Value)");
@@ -158,7 +158,7 @@ internal static class AggregateReader
         {
             var parameterType = NetTypes.ToSqlType(type);
             var read = NetTypes.CreateReader(type);
-            if (FunctionReader.HasAnyDecimal(parameterType) || Casts.Find(queryType, parameterType) is not { } cast)
+            if (FunctionReader.HasUnboundDecimal(parameterType) || Casts.Find(queryType, parameterType) is not { } cast)
             {
                 return read;
             }

@@ -29,7 +29,7 @@ internal static class FunctionReader
 
         var result = NetTypes.ToSqlType(
             method.ReturnType, method.ReturnParameter.GetCustomAttribute<SqlDecimalAttribute>());
-        if (HasAnyDecimal(result) && !arguments.Exists(argument => HasAnyDecimal(argument.Type)))
+        if (HasUnboundDecimal(result) && !arguments.Exists(argument => HasUnboundDecimal(argument.Type)))
         {
             throw new NotSupportedException(
                 "its result is a decimal, and needs [return: SqlDecimal(precision, scale)]");
@@ -51,12 +51,12 @@ internal static class FunctionReader
     /// <summary>
     /// Whether the type contains a decimal that takes its precision and scale from the call's arguments.
     /// </summary>
-    public static bool HasAnyDecimal(SqlType type) => type switch
+    public static bool HasUnboundDecimal(SqlType type) => type switch
     {
         AnyType => true,
-        ArrayType array => HasAnyDecimal(array.Item),
-        MapType map => HasAnyDecimal(map.Key) || HasAnyDecimal(map.Value),
-        StructType fields => fields.Fields.Any(field => HasAnyDecimal(field.Type)),
+        ArrayType array => HasUnboundDecimal(array.Item),
+        MapType map => HasUnboundDecimal(map.Key) || HasUnboundDecimal(map.Value),
+        StructType fields => fields.Fields.Any(field => HasUnboundDecimal(field.Type)),
         _ => false,
     };
 
